@@ -69,7 +69,11 @@ fn compile(into: &Path, verb: &str, at: &Path) -> Result<PathBuf, String> {
 }
 
 /// The tool that makes a profile of counts: only the one of the compiler's own version reads them.
+/// `LLVM_PROFDATA` names it where the toolchain has none.
 fn profdata() -> Result<PathBuf, String> {
+    if let Some(named) = std::env::var_os("LLVM_PROFDATA") {
+        return Ok(named.into());
+    }
     let library = said(Command::new("rustc").args(["--print", "target-libdir"]))?;
     let tool = Path::new(&library)
         .with_file_name("bin")
@@ -78,7 +82,8 @@ fn profdata() -> Result<PathBuf, String> {
         Ok(tool)
     } else {
         Err(format!(
-            "there is no {}; `rustup component add llvm-tools` installs it",
+            "there is no {}; `rustup component add llvm-tools` installs it, or LLVM_PROFDATA names \
+             one of the LLVM that `rustc -vV` shows",
             tool.display()
         ))
     }
