@@ -1,9 +1,9 @@
 //! A key-value store to replicate: get, put, append, compare-and-set, delete.
 //!
-//! Cloning it copies one pointer; a copy is made of the part that one of two changes. Its digest is kept
-//! up to date, so that asking for it costs nothing. Keys are at most 65,535 bytes. An operation that
-//! does not decode, and an append that would make a value longer than [`VALUE_MAX`], is answered
-//! [`Returned::Malformed`] and changes nothing.
+//! Cloning it copies a pointer for each few dozen keys; a copy is made of the part that one of two
+//! changes. Its digest is kept up to date, so that asking for it costs nothing. Keys are at most
+//! 65,535 bytes. An operation that does not decode, and an append that would make a value longer
+//! than [`VALUE_MAX`], is answered [`Returned::Malformed`] and changes nothing.
 
 mod entry;
 mod parts;
@@ -206,23 +206,19 @@ impl KeyValue {
     }
 
     fn get(&self, key: &[u8]) -> Option<&[u8]> {
-        let entry = self.entries.get(hash(key), key)?;
-        Some(entry.value.as_slice())
+        self.entries.get(hash(key), key).map(Entry::value)
     }
 
     fn put(&mut self, key: &[u8], value: &[u8]) {
-        self.change(key, |entry| entry.set(value));
+        self.splice(key, 0, value);
     }
 
-    fn append(&mut self, key: &[u8], suffix: &[u8]) {
-        self.change(key, |entry| entry.append(suffix));
-    }
-
-    /// Changes the value of a key, which is empty where there is none.
-    fn change(&mut self, key: &[u8], change: impl FnOnce(&mut Entry)) {
-        let entry = self.entries.entry(hash(key), key);
+    /// Keeps so many bytes of a key's value, none or all, and puts these behind them.
+    fn splice(&mut self, key: &[u8], kept: usize, suffix: &[u8]) {
+        let hash = hash(key);
+        let entry = self.entries.entry(hash, key);
         let old = entry.hash;
-        change(entry);
+        entry.splice(hash, kept, suffix);
         self.digest = self.digest.wrapping_sub(old).wrapping_add(entry.hash);
     }
 
@@ -243,7 +239,7 @@ impl StateMachine for KeyValue {
                 if length + suffix.len() > VALUE_MAX {
                     return Returned::Malformed.encode(result);
                 }
-                self.append(key, suffix);
+                self.splice(key, length, suffix);
             }
             Some(Operation::CompareAndSet { key, expected, new }) => {
                 let found = self.get(key);
@@ -272,13 +268,13 @@ impl StateMachine for KeyValue {
     /// (u32), the value.
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {
         let number = usize::try_from(piece).unwrap_or(usize::MAX);
-        for (key, entry) in self.entries.part(number) {
+        for (key, value) in self.entries.part(number).iter().map(Entry::pair) {
             let length = u16::try_from(key.len()).expect("a key is at most 65,535 bytes");
             out.extend_from_slice(&length.to_le_bytes());
             out.extend_from_slice(key);
-            let length = u32::try_from(entry.value.len()).expect("a value is less than 4 GiB");
+            let length = u32::try_from(value.len()).expect("a value is less than 4 GiB");
             out.extend_from_slice(&length.to_le_bytes());
-            out.extend_from_slice(&entry.value);
+            out.extend_from_slice(value);
         }
         number.saturating_add(1) < self.entries.len()
     }
@@ -377,7 +373,7 @@ mod tests {
         let mut store = KeyValue::new();
         store.put(key, b"four");
         store.put(b"x", b"sixteen bytes of");
-        store.append(key, b" them, and more");
+        store.splice(key, b"four".len(), b" them, and more");
         assert_eq!(store.digest(), 0x15b7_eee9_bcea_80d5);
     }
 
@@ -436,12 +432,12 @@ mod tests {
                 });
             }
             let mut rebuilt = KeyValue::new();
-            for (key, entry) in store.entries.part(0).iter().rev() {
-                rebuilt.put(key, &entry.value);
+            for entry in store.entries.part(0).iter().rev() {
+                rebuilt.put(entry.key(), entry.value());
             }
             prop_assert_eq!(rebuilt.digest(), store.digest());
             prop_assert_eq!(&rebuilt, &store);
-            rebuilt.append(b"another", b"");
+            rebuilt.put(b"another", b"");
             prop_assert_ne!(rebuilt.digest(), store.digest());
         }
 

@@ -1,4 +1,4 @@
-//! A value with hashes that are kept up to date.
+//! A key and its value, with hashes that are kept up to date.
 
 use std::sync::Arc;
 
@@ -6,53 +6,125 @@ use crate::hash::{WORD, mix, step, whole_words};
 
 const START: u64 = 0xcbf2_9ce4_8422_2325;
 
-/// The value of a key.
-#[derive(Clone, PartialEq, Eq, Debug)]
+/// So many bytes of key and value lie in an entry itself, which is one cache line then.
+const INLINE: usize = 45;
+
+/// A key with its value.
+#[derive(Clone, Debug)]
 pub(super) struct Entry {
-    pub(super) value: Arc<Vec<u8>>,
-    /// The hash of the key.
-    pub(super) key: u64,
+    stored: Stored,
     /// The hash of the value's whole words, so that appending goes on from it.
     words: u64,
     /// The hash of key and value.
     pub(super) hash: u64,
 }
 
+/// The key, which is `key` bytes long, and behind it the value.
+#[derive(Clone, Debug)]
+enum Stored {
+    Inline {
+        key: u8,
+        end: u8,
+        bytes: [u8; INLINE],
+    },
+    /// Copies of the store share it until one of them changes it.
+    Shared { key: usize, bytes: Arc<Vec<u8>> },
+}
+
 impl Entry {
-    /// Of a key with this hash, which has no value yet.
-    pub(super) fn new(key: u64) -> Self {
+    /// Of a key that has no value yet.
+    pub(super) fn new(key: &[u8]) -> Self {
         Self {
-            value: Arc::default(),
-            key,
+            stored: Stored::of(key, &[], &[]),
             words: START,
             hash: 0,
         }
     }
 
-    pub(super) fn set(&mut self, value: &[u8]) {
-        match Arc::get_mut(&mut self.value) {
-            Some(old) => {
-                old.clear();
-                old.extend_from_slice(value);
+    /// The key and the value.
+    #[inline]
+    pub(super) fn pair(&self) -> (&[u8], &[u8]) {
+        match &self.stored {
+            Stored::Inline { key, end, bytes } => {
+                bytes[..usize::from(*end)].split_at(usize::from(*key))
             }
-            None => self.value = Arc::new(value.to_vec()),
+            Stored::Shared { key, bytes } => bytes.split_at(*key),
         }
-        self.words = START;
-        self.hash_from(0);
     }
 
-    pub(super) fn append(&mut self, suffix: &[u8]) {
-        let whole = self.value.len() - self.value.len() % WORD;
-        Arc::make_mut(&mut self.value).extend_from_slice(suffix);
-        self.hash_from(whole);
+    pub(super) fn key(&self) -> &[u8] {
+        self.pair().0
     }
 
-    /// Goes on hashing the value from a word's beginning.
-    fn hash_from(&mut self, start: usize) {
-        let (words, rest) = whole_words(self.words, &self.value[start..]);
+    pub(super) fn value(&self) -> &[u8] {
+        self.pair().1
+    }
+
+    /// Keeps so many bytes of the value, none or all, and puts these behind them. The key has this hash.
+    #[inline]
+    pub(super) fn splice(&mut self, key_hash: u64, kept: usize, suffix: &[u8]) {
+        if !self.stored.splice(kept, suffix) {
+            let (key, value) = self.pair();
+            self.stored = Stored::of(key, &value[..kept], suffix);
+        }
+        // A value that is new is hashed where it comes from: what was written just now is slow to read.
+        let (words, rest) = match kept {
+            0 => whole_words(START, suffix),
+            _ => whole_words(self.words, &self.value()[kept - kept % WORD..]),
+        };
         self.words = words;
-        let value = mix(step(words, rest).wrapping_add(self.value.len() as u64));
-        self.hash = mix(self.key.rotate_left(32) ^ value);
+        let value = mix(step(words, rest).wrapping_add((kept + suffix.len()) as u64));
+        self.hash = mix(key_hash.rotate_left(32) ^ value);
+    }
+}
+
+impl PartialEq for Entry {
+    fn eq(&self, other: &Self) -> bool {
+        self.pair() == other.pair()
+    }
+}
+
+impl Stored {
+    fn of(key: &[u8], value: &[u8], suffix: &[u8]) -> Self {
+        let end = key.len() + value.len() + suffix.len();
+        if end > INLINE {
+            let bytes = Arc::new([key, value, suffix].concat());
+            let key = key.len();
+            return Self::Shared { key, bytes };
+        }
+        let mut bytes = [0; INLINE];
+        let (first, rest) = bytes[..end].split_at_mut(key.len());
+        let (second, third) = rest.split_at_mut(value.len());
+        first.copy_from_slice(key);
+        second.copy_from_slice(value);
+        third.copy_from_slice(suffix);
+        let (key, end) = (key.len() as u8, end as u8);
+        Self::Inline { key, end, bytes }
+    }
+
+    /// Changes the value where it is, if there is room and nobody shares it. Says whether it did.
+    #[inline]
+    fn splice(&mut self, kept: usize, suffix: &[u8]) -> bool {
+        match self {
+            Self::Inline { key, end, bytes } => {
+                let start = usize::from(*key) + kept;
+                let Some(room) = bytes.get_mut(start..start + suffix.len()) else {
+                    return false;
+                };
+                room.copy_from_slice(suffix);
+                *end = (start + suffix.len()) as u8;
+            }
+            Self::Shared { key, bytes } => {
+                let Some(bytes) = Arc::get_mut(bytes) else {
+                    return false;
+                };
+                bytes.truncate(*key + kept);
+                // Room to grow is for what is appended to.
+                bytes.reserve_exact(if kept == 0 { suffix.len() } else { 0 });
+                bytes.extend_from_slice(suffix);
+            }
+        }
+        true
     }
 }
 
@@ -60,4 +132,38 @@ impl Entry {
 pub(super) fn hash(key: &[u8]) -> u64 {
     let (words, rest) = whole_words(START, key);
     step(words, rest).wrapping_add(key.len() as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    #[test]
+    fn an_entry_is_a_cache_line() {
+        assert_eq!(size_of::<Entry>(), 64);
+    }
+
+    proptest! {
+        #[test]
+        fn a_value_is_the_same_wherever_it_lies_and_however_it_came(
+            key in prop::collection::vec(any::<u8>(), 0..50),
+            steps in prop::collection::vec(
+                (any::<bool>(), any::<bool>(), prop::collection::vec(any::<u8>(), 0..30)),
+                1..8,
+            ),
+        ) {
+            let (mut entry, mut value, mut copies) = (Entry::new(&key), Vec::new(), Vec::new());
+            for (appends, is_copied, suffix) in steps {
+                copies.extend(is_copied.then(|| (entry.clone(), value.clone())));
+                value.truncate(if appends { value.len() } else { 0 });
+                entry.splice(7, value.len(), &suffix);
+                value.extend(suffix);
+                let mut at_once = Entry::new(&key);
+                at_once.splice(7, 0, &value);
+                prop_assert_eq!((entry.pair(), entry.hash), ((&*key, &*value), at_once.hash));
+            }
+            prop_assert!(copies.iter().all(|(copy, value)| copy.value() == value));
+        }
+    }
 }

@@ -1,5 +1,5 @@
-//! Entries in parts, which copies share until one of them changes a part: a copy costs one pointer, and the
-//! first change behind it a pointer for each part, and one part.
+//! Entries in parts, which copies share until one of them changes a part: a copy costs a pointer for each
+//! part, and the first change of a part behind it that part.
 
 use std::sync::Arc;
 
@@ -8,13 +8,10 @@ use super::entry::Entry;
 /// A part has at most so many entries, unless their keys have equal hashes.
 const MOST: usize = 64;
 
-/// A key with its value.
-pub(super) type Pair = (Box<[u8]>, Entry);
-
 /// Entries in order of their keys' hashes, which are quickly compared, and then of the keys: nobody gains by
 /// keys that collide.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Parts(Arc<Vec<Part>>);
+pub(super) struct Parts(Vec<Part>);
 
 #[derive(Clone, Debug, Default)]
 struct Part {
@@ -27,7 +24,7 @@ struct Part {
 #[derive(Clone, Debug, Default)]
 struct Pairs {
     hashes: Vec<u64>,
-    all: Vec<Pair>,
+    all: Vec<Entry>,
 }
 
 impl Parts {
@@ -35,12 +32,13 @@ impl Parts {
     pub(super) fn get(&self, hash: u64, key: &[u8]) -> Option<&Entry> {
         let pairs = &self.0[part_of(&self.0, hash)?].pairs;
         let at = pairs.find(hash, key).ok()?;
-        Some(&pairs.all[at].1)
+        Some(&pairs.all[at])
     }
 
     /// The entry of a key, which is made where there is none.
+    #[inline]
     pub(super) fn entry(&mut self, hash: u64, key: &[u8]) -> &mut Entry {
-        let parts = Arc::make_mut(&mut self.0);
+        let parts = &mut self.0;
         let mut part = part_of(parts, hash).unwrap_or_else(|| {
             parts.push(Part::default());
             0
@@ -59,20 +57,20 @@ impl Parts {
             }
             let pairs = Arc::make_mut(&mut parts[part].pairs);
             pairs.hashes.insert(at, hash);
-            pairs.all.insert(at, (key.into(), Entry::new(hash)));
+            pairs.all.insert(at, Entry::new(key));
             at
         });
-        &mut Arc::make_mut(&mut parts[part].pairs).all[at].1
+        &mut Arc::make_mut(&mut parts[part].pairs).all[at]
     }
 
     /// Takes the entry of a key out.
     pub(super) fn remove(&mut self, hash: u64, key: &[u8]) -> Option<Entry> {
         let part = part_of(&self.0, hash)?;
         let at = self.0[part].pairs.find(hash, key).ok()?;
-        let parts = Arc::make_mut(&mut self.0);
+        let parts = &mut self.0;
         let pairs = Arc::make_mut(&mut parts[part].pairs);
         pairs.hashes.remove(at);
-        let (_, gone) = pairs.all.remove(at);
+        let gone = pairs.all.remove(at);
         if pairs.all.is_empty() {
             parts.remove(part);
             if let Some(first) = parts.first_mut() {
@@ -88,12 +86,12 @@ impl Parts {
     }
 
     /// The entries of a part; none behind the last.
-    pub(super) fn part(&self, number: usize) -> &[Pair] {
+    pub(super) fn part(&self, number: usize) -> &[Entry] {
         self.0.get(number).map_or(&[], |part| &part.pairs.all)
     }
 
     /// All entries, in order.
-    fn iter(&self) -> impl Iterator<Item = &Pair> {
+    fn iter(&self) -> impl Iterator<Item = &Entry> {
         self.0.iter().flat_map(|part| &part.pairs.all)
     }
 }
@@ -136,11 +134,11 @@ impl Pairs {
             return Err(at);
         }
         // Mostly it is the only one with this hash.
-        if *self.all[at].0 == *key {
+        if self.all[at].key() == key {
             return Ok(at);
         }
-        let order = |(other, entry): &Pair| (entry.key, &**other).cmp(&(hash, key));
-        let place = self.all[at..].binary_search_by(order);
+        let end = self.hashes.partition_point(|other| *other <= hash);
+        let place = self.all[at..end].binary_search_by_key(&key, Entry::key);
         place.map(|place| at + place).map_err(|place| at + place)
     }
 }
@@ -161,17 +159,20 @@ mod tests {
 
     /// Keys by their hashes, and parts that may be cut anywhere.
     fn is_sound(parts: &Parts) -> bool {
-        let sorted = |pair: &[&Pair]| (pair[0].1.key, &pair[0].0) < (pair[1].1.key, &pair[1].0);
-        let all: Vec<_> = parts.iter().collect();
         let in_place = parts.0.iter().enumerate().all(|(at, part)| {
             let next = parts.0.get(at + 1).map_or(u64::MAX, |next| next.first);
             let Pairs { hashes, all } = &*part.pairs;
             (at > 0 || part.first == 0)
                 && !all.is_empty()
-                && hashes.iter().eq(all.iter().map(|(_, entry)| &entry.key))
+                && hashes.len() == all.len()
                 && hashes.iter().all(|hash| (part.first..=next).contains(hash))
         });
-        in_place && all.windows(2).all(sorted)
+        in_place && keys(parts).is_sorted_by(|one, next| one < next)
+    }
+
+    fn keys(parts: &Parts) -> impl Iterator<Item = (u64, &[u8])> {
+        let hashes = parts.0.iter().flat_map(|part| &part.pairs.hashes);
+        hashes.copied().zip(parts.iter().map(Entry::key))
     }
 
     proptest! {
@@ -194,8 +195,8 @@ mod tests {
                 prop_assert_eq!(found, map.get(&(hash, key)).copied());
             }
             prop_assert!(is_sound(&parts));
-            let all = parts.iter().map(|(key, entry)| (entry.key, &**key, entry.hash));
-            prop_assert!(all.eq(map.iter().map(|((hash, key), at)| (*hash, &key[..], *at))));
+            let all = keys(&parts).zip(parts.iter().map(|entry| entry.hash));
+            prop_assert!(all.eq(map.iter().map(|((hash, key), at)| ((*hash, &key[..]), *at))));
         }
     }
 
@@ -206,10 +207,9 @@ mod tests {
             parts.entry(hash, b"x");
         }
         let copy = parts.clone();
-        assert!(Arc::ptr_eq(&parts.0, &copy.0));
         parts.entry(500, b"x").hash = 1;
         assert_eq!(copy.get(500, b"x").map(|entry| entry.hash), Some(0));
-        let mut both = parts.0.iter().zip(&*copy.0);
+        let mut both = parts.0.iter().zip(&copy.0);
         let apart = both
             .by_ref()
             .filter(|(one, other)| !Arc::ptr_eq(&one.pairs, &other.pairs));
