@@ -5,7 +5,6 @@
 //! follow from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use synod_port::files::Bytes;
@@ -22,6 +21,7 @@ use crate::sorted::Sorted;
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 use idle::Idle;
+use kept::{Kept, Last};
 
 /// Requests of a session that may be unacknowledged at once; beyond it the session breaks its
 /// contract and is told that it is gone.
@@ -58,15 +58,21 @@ struct Session {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Answer {
     place: Place,
-    result: Bytes,
+    result: Kept,
 }
 
 impl Answer {
     fn outcome(&self) -> Outcome {
         Outcome::Done {
             place: self.place,
-            result: self.result.clone(),
+            result: self.result.bytes(),
         }
+    }
+
+    /// The last command was executed before, with this answer.
+    fn repeat(&self, last: &mut Last) -> Ending {
+        last.result.clone_from(&self.result);
+        Ending::Done(self.place)
     }
 }
 
@@ -85,7 +91,7 @@ impl Session {
     }
 
     /// Whether this is what the request gave when it was executed.
-    fn gave(&self, sequence: Sequence, place: Place, result: &Bytes) -> bool {
+    fn gave(&self, sequence: Sequence, place: Place, result: &Kept) -> bool {
         let kept = self.replies.get(sequence);
         kept.is_some_and(|own| own.place == place && own.result == *result)
     }
@@ -122,30 +128,6 @@ impl Session {
         word.wrapping_add(self.replies.len() as u64 | waits)
             .wrapping_mul(0x9e37_79b9_7f4a_7c15)
     }
-}
-
-/// The result of the last command: most are equal to the one before, and share its bytes.
-#[derive(Clone, Debug, Default)]
-struct Last(Bytes);
-
-impl Last {
-    fn share(&mut self, result: &[u8]) -> Bytes {
-        if *self.0 != *result {
-            self.0 = Arc::from(result);
-        }
-        self.0.clone()
-    }
-
-    /// The last command was executed before, with this answer.
-    fn repeat(&mut self, answer: &Answer) -> Ending {
-        self.0.clone_from(&answer.result);
-        Ending::Done(answer.place)
-    }
-}
-
-/// Who shares bytes with whom is no part of what a replica knows.
-impl Hash for Last {
-    fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 /// How a command ended, but for its result: most replicas have nobody to tell it.
@@ -258,12 +240,12 @@ impl<M: StateMachine> Executor<M> {
 
     /// What a client is told of the command that was applied last, which ended so.
     #[must_use]
-    pub fn outcome(&self, ended: Ending) -> Outcome {
+    pub fn outcome(&mut self, ended: Ending) -> Outcome {
         match ended {
             Ending::Registered(session) => Outcome::Registered(session),
             Ending::Done(place) => Outcome::Done {
                 place,
-                result: self.last.0.clone(),
+                result: self.last.tell(),
             },
             Ending::Gone => Outcome::SessionGone,
         }
@@ -484,13 +466,13 @@ impl<M: StateMachine> Executor<M> {
                     again.is_none() && sequence < highest,
                 )
             {
-                break 'answered self.last.repeat(answer);
+                break 'answered answer.repeat(&mut self.last);
             }
             if let Some(again) = again
                 && !probe.flip(Bug::DedupAtProposeOnly, false, true)
                 && !probe.flip(Bug::DedupInLeaderMemory, false, true)
             {
-                break 'answered self.last.repeat(again);
+                break 'answered again.repeat(&mut self.last);
             }
             let forgotten = sequence < open.answered_below;
             if probe.flip(Bug::ForgottenRequestRunsAgain, forgotten, false) {
@@ -509,7 +491,7 @@ impl<M: StateMachine> Executor<M> {
             }
             self.scratch.clear();
             self.machine.apply(place, operation, &mut self.scratch);
-            let result = self.last.share(&self.scratch);
+            let result = self.last.keep(&self.scratch);
             probe.fact(|| Fact::Executed {
                 place,
                 session,
@@ -530,7 +512,7 @@ impl<M: StateMachine> Executor<M> {
             contract!(
                 probe,
                 RepliesAreOfTheirRequest,
-                open.gave(sequence, place, &self.last.0),
+                open.gave(sequence, place, &self.last.result),
                 "request {} of session {} ends as another did in slot {}",
                 sequence.0,
                 session.0,
@@ -559,6 +541,7 @@ fn active(sessions: &Table<SessionId, Session>, id: SessionId) -> Option<Slot> {
 }
 
 mod idle;
+mod kept;
 pub mod saved;
 #[cfg(test)]
 mod tests;

@@ -10,7 +10,8 @@
 use std::collections::BTreeMap;
 
 use super::idle::Idle;
-use super::{Answer, Executor, Last, Session};
+use super::kept::{Kept, Last};
+use super::{Answer, Executor, Session};
 use crate::bugs::Bug;
 use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};
@@ -187,7 +188,7 @@ pub(super) fn session(from: &mut Reader<'_>) -> Result<(SessionId, Session), Mal
         let slot: Slot = from.slot()?;
         let index = from.u16()?;
         let place = Place { slot, index };
-        let result = from.shared()?;
+        let result = Kept::of(from.bytes()?);
         session.keep(sequence, Answer { place, result });
     }
     Ok((id, session))

@@ -1,0 +1,113 @@
+//! What a command gave, as sessions keep it.
+
+use std::hash::{Hash, Hasher};
+use std::ops::Deref;
+
+use synod_port::files::Bytes;
+
+/// So many bytes, with their number, are one word.
+const SHORT: usize = 7;
+
+/// A result. Most say no more than "done": those are not allocated, and their copies are not counted.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Kept {
+    /// The bytes, zeros behind them, and last how many they are.
+    Short([u8; SHORT + 1]),
+    Long(Bytes),
+}
+
+impl Kept {
+    #[inline]
+    pub(super) fn of(result: &[u8]) -> Self {
+        if result.len() > SHORT {
+            return Self::Long(result.into());
+        }
+        let bytes = result.iter().rev();
+        let word = bytes.fold(0, |word, byte| word << 8 | u64::from(*byte));
+        Self::Short((word | (result.len() as u64) << (8 * SHORT)).to_le_bytes())
+    }
+
+    /// Its bytes, for a reply.
+    pub(super) fn bytes(&self) -> Bytes {
+        match self {
+            Self::Short(_) => Bytes::from(&**self),
+            Self::Long(bytes) => bytes.clone(),
+        }
+    }
+}
+
+impl Default for Kept {
+    fn default() -> Self {
+        Self::of(&[])
+    }
+}
+
+impl Deref for Kept {
+    type Target = [u8];
+
+    #[inline]
+    fn deref(&self) -> &[u8] {
+        match self {
+            Self::Short(bytes) => &bytes[..usize::from(bytes[SHORT])],
+            Self::Long(bytes) => bytes,
+        }
+    }
+}
+
+/// The result of the last command.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Last {
+    pub(super) result: Kept,
+    /// The last short one that a client was told, with its bytes.
+    told: (Kept, Bytes),
+}
+
+impl Last {
+    /// Another command gave this. A long result that equals the one before shares its bytes: many may read one
+    /// large value, and each session keeps what it read.
+    #[inline]
+    pub(super) fn keep(&mut self, result: &[u8]) -> Kept {
+        if result.len() <= SHORT || *self.result != *result {
+            self.result = Kept::of(result);
+        }
+        self.result.clone()
+    }
+
+    /// Its bytes, for a reply: most are equal to those of the one before, and share them.
+    pub(super) fn tell(&mut self) -> Bytes {
+        if let Kept::Long(bytes) = &self.result {
+            return bytes.clone();
+        }
+        if self.told.0 != self.result {
+            self.told = (self.result.clone(), self.result.bytes());
+        }
+        self.told.1.clone()
+    }
+}
+
+/// It is no part of what a replica knows.
+impl Hash for Last {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_result_of_any_length_is_told_as_it_was() {
+        let mut last = Last::default();
+        for length in (0..20).chain([0, 1, 1]) {
+            let result: Vec<u8> = (0..length).map(|at| at * 13).collect();
+            assert_eq!(*last.keep(&result), *result);
+            assert_eq!(*last.tell(), *result);
+        }
+    }
+
+    #[test]
+    fn equal_long_results_are_held_once() {
+        let mut last = Last::default();
+        let [one, two] = [(); 2].map(|()| last.keep(&[7; 100]));
+        assert_eq!(one.as_ptr(), two.as_ptr());
+    }
+}
