@@ -68,8 +68,9 @@ impl Hasher for Words {
         self.write_u64(word as u64);
     }
 
+    /// The upper bits of a product are the good ones, and a table looks at the lowest and the highest.
     fn finish(&self) -> u64 {
-        mix(self.0)
+        self.0.rotate_left(26)
     }
 }
 

@@ -5,6 +5,7 @@
 //! nothing is allocated for each thing; putting something into the middle moves what is behind it,
 //! so whoever uses this bounds how many there are.
 
+use std::cmp::Ordering;
 use std::collections::VecDeque;
 
 /// Things by key, in order of the key.
@@ -67,6 +68,7 @@ impl<K: Ord + Copy, T> Sorted<K, T> {
     }
 
     /// Puts a thing in; gives back what it replaces.
+    #[inline]
     pub fn insert(&mut self, key: K, thing: T) -> Option<T> {
         match self.find(key) {
             Ok(at) => Some(std::mem::replace(&mut self.entries[at].1, thing)),
@@ -131,6 +133,7 @@ impl<K: Ord + Copy, T> Sorted<K, T> {
 
     /// Most things belong behind the last one, and moving none is cheaper than to find out that
     /// none is to be moved.
+    #[inline]
     fn put(&mut self, at: usize, key: K, thing: T) {
         if at == self.entries.len() {
             self.entries.push_back((key, thing));
@@ -140,12 +143,13 @@ impl<K: Ord + Copy, T> Sorted<K, T> {
     }
 
     /// Where a key is, or where it belongs.
+    #[inline]
     fn find(&self, key: K) -> Result<usize, usize> {
-        match self.entries.back() {
-            Some((last, _)) if key <= *last => {
-                self.entries.binary_search_by_key(&key, |(key, _)| *key)
-            }
-            _ => Err(self.entries.len()),
+        let end = self.entries.len();
+        match self.entries.back().map(|(last, _)| key.cmp(last)) {
+            None | Some(Ordering::Greater) => Err(end),
+            Some(Ordering::Equal) => Ok(end - 1),
+            Some(Ordering::Less) => self.entries.binary_search_by_key(&key, |(key, _)| *key),
         }
     }
 }
