@@ -126,5 +126,18 @@ pub enum Halt {
     TwoValuesChosen(Slot),
 }
 
+/// Who takes the outputs of a step, in their order: a vector, or a host's own queues.
+pub trait Sink {
+    /// Takes the next one.
+    fn push(&mut self, output: Output);
+}
+
 /// The outputs of one step, reused from step to step.
 pub type Outputs = Vec<Output>;
+
+impl Sink for Outputs {
+    #[inline]
+    fn push(&mut self, output: Output) {
+        Self::push(self, output);
+    }
+}

@@ -15,7 +15,7 @@ use crate::config::Config;
 use crate::contract;
 use crate::effects::{Effects, To};
 use crate::ids::{ClientAddr, Incarnation, NodeId};
-use crate::io::{Halt, Input, Output, Outputs};
+use crate::io::{Halt, Input, Output, Sink};
 use crate::log::disk::{Disk, Ops};
 use crate::log::segment::VALUE_MAX;
 use crate::log::store::{self, Store, Told};
@@ -103,7 +103,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
 
     /// Takes one input and appends what is to be done. After [`Output::Halt`] nothing happens any
     /// more.
-    pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut Outputs) {
+    pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut impl Sink) {
         if self.halted {
             return;
         }
@@ -291,7 +291,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    fn on_deadline(&mut self, now: Now, out: &mut Outputs) {
+    fn on_deadline(&mut self, now: Now, out: &mut impl Sink) {
         let due = |deadline: Option<Mono>| deadline.is_some_and(|deadline| deadline <= now.mono);
         if due(self.files_deadline()) {
             self.files(out, |store, disk, probe| {
@@ -309,7 +309,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     /// Turns what the files tell into calls of the replica.
-    fn on_told(&mut self, now: Now, told: Option<Told>, out: &mut Outputs) {
+    fn on_told(&mut self, now: Now, told: Option<Told>, out: &mut impl Sink) {
         let fx = &mut self.effects;
         match (told, &mut self.replica) {
             (None, _) => (),
@@ -333,7 +333,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    fn on_ready(&mut self, now: Now, recovered: Recovered, out: &mut Outputs) {
+    fn on_ready(&mut self, now: Now, recovered: Recovered, out: &mut impl Sink) {
         let (machine, probe) = self
             .parts
             .take()
@@ -352,13 +352,13 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         ));
     }
 
-    fn halt(&mut self, halt: Halt, out: &mut Outputs) {
+    fn halt(&mut self, halt: Halt, out: &mut impl Sink) {
         self.halted = true;
         out.push(Output::Halt(halt));
     }
 
     /// Does what the replica wants done, until it wants no more.
-    fn flush(&mut self, now: Now, out: &mut Outputs) {
+    fn flush(&mut self, now: Now, out: &mut impl Sink) {
         // A promise that is durable already is told at once and may want more; it wants no promise
         // then.
         loop {
@@ -434,7 +434,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         );
     }
 
-    fn speak(&mut self, out: &mut Outputs) {
+    fn speak(&mut self, out: &mut impl Sink) {
         let Config {
             cluster,
             node,
@@ -448,11 +448,10 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             match to {
                 To::One(to) => out.push(Output::Send { to, bytes }),
                 To::Peers => {
-                    let peers = (0..nodes).map(NodeId).filter(|to| *to != node);
-                    out.extend(peers.map(|to| Output::Send {
-                        to,
-                        bytes: bytes.clone(),
-                    }));
+                    for to in (0..nodes).map(NodeId).filter(|to| *to != node) {
+                        let bytes = bytes.clone();
+                        out.push(Output::Send { to, bytes });
+                    }
                 }
             }
         }
@@ -467,7 +466,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     /// Lets the files do something, with a disk and the probe.
     fn files(
         &mut self,
-        out: &mut Outputs,
+        out: &mut impl Sink,
         act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<Told>,
     ) -> Option<Told> {
         let probe = probe_mut(&mut self.replica, &mut self.parts);

@@ -3,7 +3,7 @@
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
-use crate::io::{Output, Outputs};
+use crate::io::{Output, Sink};
 use crate::log::backoff::Backoff;
 use crate::time::Mono;
 
@@ -28,14 +28,13 @@ impl Ops {
 }
 
 /// Puts operations into a step's outputs.
-#[derive(Debug)]
 pub(crate) struct Disk<'a> {
     ops: &'a mut Ops,
-    out: &'a mut Outputs,
+    out: &'a mut dyn Sink,
 }
 
 impl<'a> Disk<'a> {
-    pub(crate) const fn new(ops: &'a mut Ops, out: &'a mut Outputs) -> Self {
+    pub(crate) const fn new(ops: &'a mut Ops, out: &'a mut dyn Sink) -> Self {
         Self { ops, out }
     }
 
@@ -160,6 +159,7 @@ impl Script {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::io::Outputs;
     use crate::log::segment::log_name;
 
     /// The files that are to go.

@@ -150,14 +150,12 @@ struct Host<P: Watch> {
     node: EngineNode<KeyValue, P>,
     /// Clients by the numbers of their connections, which begin anew with each boot.
     connections: Vec<Client>,
-    outputs: io::Outputs,
 }
 
 fn host<P: Watch>(config: Config, probe: P) -> Box<dyn Process> {
     Box::new(Host {
         node: EngineNode::new(config, KeyValue::default(), probe),
         connections: Vec::new(),
-        outputs: Vec::new(),
     })
 }
 
@@ -195,13 +193,8 @@ impl<P: Watch> Process for Host<P> {
             // Its links are datagrams.
             Input::Connected { .. } | Input::Disconnected { .. } => return,
         };
-        self.node.step(now, input, &mut self.outputs);
-        // Many steps want nothing, and say nothing.
-        if !self.outputs.is_empty() {
-            let connections = &self.connections;
-            let outputs = self.outputs.drain(..);
-            out.extend(outputs.map(|output| from_engine_output(output, connections)));
-        }
+        let connections = &self.connections;
+        self.node.step(now, input, &mut Port { out, connections });
     }
 
     fn deadline(&self) -> Option<u64> {
@@ -230,30 +223,39 @@ impl<P: Watch> Process for Host<P> {
     }
 }
 
-#[inline]
-fn from_engine_output(output: io::Output, connections: &[Client]) -> Output {
-    match output {
-        io::Output::Send { to, bytes } => Output::Send {
-            to: Node(to.0),
-            bytes,
-        },
-        io::Output::Reply { to, bytes } => Output::Reply {
-            to: connections[usize::try_from(to.0).expect("it is one of them")],
-            bytes,
-        },
-        io::Output::Disk { op, what } => Output::Disk { op, what },
-        io::Output::Ready => Output::Ready,
-        io::Output::Halt(halt) => {
-            let damaged = matches!(
-                halt,
-                io::Halt::PromiseLost | io::Halt::LogDamaged { .. } | io::Halt::SnapshotLost
-            );
-            Output::Halt {
-                reason: halt.to_string(),
-                damaged,
+/// Takes the engine's outputs as the simulator's.
+struct Port<'a> {
+    out: &'a mut Vec<Output>,
+    connections: &'a [Client],
+}
+
+impl io::Sink for Port<'_> {
+    #[inline]
+    fn push(&mut self, output: io::Output) {
+        match output {
+            io::Output::Send { to, bytes } => {
+                let to = Node(to.0);
+                self.out.push(Output::Send { to, bytes });
             }
+            io::Output::Reply { to, bytes } => {
+                let to = self.connections[usize::try_from(to.0).expect("it is one of them")];
+                self.out.push(Output::Reply { to, bytes });
+            }
+            io::Output::Disk { op, what } => self.out.push(Output::Disk { op, what }),
+            io::Output::Ready => self.out.push(Output::Ready),
+            io::Output::Halt(halt) => self.out.push(halted(halt)),
         }
     }
+}
+
+#[cold]
+fn halted(halt: io::Halt) -> Output {
+    let damaged = matches!(
+        halt,
+        io::Halt::PromiseLost | io::Halt::LogDamaged { .. } | io::Halt::SnapshotLost
+    );
+    let reason = halt.to_string();
+    Output::Halt { reason, damaged }
 }
 
 const fn pair(ballot: Ballot) -> (u64, u8) {
