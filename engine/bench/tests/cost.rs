@@ -39,10 +39,10 @@ fn costs(run: fn(&Workload) -> Counts, workload: Workload, expected: Cost) {
 #[test]
 fn typed_and_many_at_once() {
     let expected = Cost {
-        messages: 371,
+        messages: 370,
         bytes: 0,
         syncs: 7,
-        allocations: 999,
+        allocations: 563,
     };
     costs(typed::run, Workload::many(20_000), expected);
 }
@@ -53,7 +53,7 @@ fn typed_and_one_by_one() {
         messages: 4_002,
         bytes: 0,
         syncs: 3_001,
-        allocations: 6_123,
+        allocations: 4_384,
     };
     costs(typed::run, Workload::one_by_one(5_000), expected);
 }
@@ -61,10 +61,10 @@ fn typed_and_one_by_one() {
 #[test]
 fn bytes_and_many_at_once() {
     let expected = Cost {
-        messages: 294,
-        bytes: 277_267,
+        messages: 295,
+        bytes: 277_289,
         syncs: 11,
-        allocations: 5_470,
+        allocations: 5_015,
     };
     costs(bytes::run, Workload::many(20_000), expected);
 }
@@ -74,8 +74,8 @@ fn bytes_and_one_by_one() {
     let expected = Cost {
         messages: 4_002,
         bytes: 455_149,
-        syncs: 3_100,
-        allocations: 20_404,
+        syncs: 3_053,
+        allocations: 18_517,
     };
     costs(bytes::run, Workload::one_by_one(5_000), expected);
 }

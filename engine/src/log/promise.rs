@@ -46,8 +46,8 @@ pub(crate) struct Copy {
 
 impl Copy {
     /// The sector of this copy.
-    pub(crate) fn sector(&self, which: Which) -> Vec<u8> {
-        let mut sector = vec![0; SECTOR];
+    pub(crate) fn sector(&self, which: Which) -> [u8; SECTOR] {
+        let mut sector = [0; SECTOR];
         sector[4..8].copy_from_slice(sector::PROMISE);
         sector[8..16].copy_from_slice(&self.synced.to_le_bytes());
         self.identity.put(&mut sector);
@@ -92,6 +92,11 @@ pub(crate) fn copy_name(which: Which, generation: u64) -> FileName {
     name(PREFIXES[which as usize], generation)
 }
 
+/// The names of both.
+fn pair(generation: u64) -> [FileName; 2] {
+    [Which::A, Which::B].map(|which| copy_name(which, generation))
+}
+
 /// The generation in the name of a copy.
 pub(crate) fn generation_in(file: FileName) -> Option<u64> {
     PREFIXES.iter().find_map(|prefix| number_in(file, prefix))
@@ -102,6 +107,8 @@ pub(crate) fn generation_in(file: FileName) -> Option<u64> {
 pub(crate) struct Keeper {
     /// What the copies say, or will say when what is under way is done.
     copy: Copy,
+    /// The names of the present pair, made once.
+    pair: [FileName; 2],
     /// The highest promise that may be answered.
     durable: Ballot,
     /// Asked for while something else was being written.
@@ -148,6 +155,7 @@ impl Keeper {
         let (litter, backoff) = (Vec::new(), Backoff::default());
         let mut keeper = Self {
             copy,
+            pair: pair(copy.generation),
             durable: Ballot::ZERO,
             wanted: None,
             synced: copy.synced,
@@ -199,7 +207,7 @@ impl Keeper {
     /// The copies, unless they are being written.
     pub(crate) fn cold(&self) -> impl Iterator<Item = Cold> + use<> {
         let holds = Holds::Promise(self.copy.writes);
-        let files = self.is_idle().then(|| self.files());
+        let files = self.is_idle().then_some(self.pair);
         files.into_iter().flatten().map(move |file| Cold {
             file,
             holds: holds.clone(),
@@ -215,7 +223,7 @@ impl Keeper {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> bool {
-        let is_it = self.is_idle() && self.copy.writes == writes && self.files().contains(&file);
+        let is_it = self.is_idle() && self.copy.writes == writes && self.pair.contains(&file);
         if is_it {
             self.renew(disk, probe);
         }
@@ -256,7 +264,7 @@ impl Keeper {
             Work::Clearing(script) => match script.on_disk(op, ended, disk)? {
                 Progress::Step(_) => (),
                 Progress::Done => {
-                    self.old = self.files();
+                    self.old = self.pair.to_vec();
                     self.backoff.reset();
                     return self.settle(disk, probe);
                 }
@@ -328,10 +336,10 @@ impl Keeper {
         contract!(
             probe,
             ThePresentPairIsReplaced,
-            self.old == self.files(),
+            self.old == self.pair,
             "{:?} would go once there is a new pair, and {:?} are the present one",
             self.old,
-            self.files()
+            self.pair
         );
         self.durable = self.copy.promised;
         self.work = Work::Nothing;
@@ -368,7 +376,7 @@ impl Keeper {
             }
             ops.push(self.write(*which));
             if probe.flip(Bug::HardstateFileUnsynced, true, false) {
-                ops.push(DiskOp::Sync(copy_name(*which, self.copy.generation)));
+                ops.push(DiskOp::Sync(self.pair[*which as usize]));
             }
         }
         self.work = Work::Raising(Script::start(ops, disk));
@@ -376,11 +384,12 @@ impl Keeper {
 
     fn renew<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         self.copy.generation += 1;
+        self.pair = pair(self.copy.generation);
         self.copy.writes = 0;
         self.load();
         let mut ops: Vec<_> = self.litter.iter().copied().map(DiskOp::Remove).collect();
         for which in copies(probe) {
-            let file = copy_name(*which, self.copy.generation);
+            let file = self.pair[*which as usize];
             ops.extend([DiskOp::Create(file), self.write(*which), DiskOp::Sync(file)]);
         }
         if probe.flip(Bug::PromisePairUnnamed, true, false) {
@@ -395,7 +404,7 @@ impl Keeper {
         let littered = self.litter.len();
         self.litter.drain(..at.min(littered));
         if at >= littered {
-            self.litter.extend(self.files());
+            self.litter.extend(self.pair);
         }
         self.work = Work::AwaitingRenewal;
     }
@@ -409,20 +418,12 @@ impl Keeper {
     /// The files that it has, or may have.
     pub(crate) fn all_files(&self) -> impl Iterator<Item = FileName> {
         let others = self.old.iter().chain(&self.litter).copied();
-        self.files().into_iter().chain(others)
-    }
-
-    /// The present pair.
-    fn files(&self) -> Vec<FileName> {
-        vec![
-            copy_name(Which::A, self.copy.generation),
-            copy_name(Which::B, self.copy.generation),
-        ]
+        self.pair.into_iter().chain(others)
     }
 
     fn write(&self, which: Which) -> DiskOp {
         DiskOp::Write {
-            file: copy_name(which, self.copy.generation),
+            file: self.pair[which as usize],
             offset: 0,
             data: Arc::from(self.copy.sector(which)),
         }
@@ -469,7 +470,7 @@ mod tests {
 
     #[test]
     fn a_flipped_bit_or_another_length_is_damage() {
-        let mut bytes = COPY.sector(Which::A);
+        let mut bytes = COPY.sector(Which::A).to_vec();
         let file = copy_name(Which::A, 3);
         for at in 0..SECTOR * 8 {
             bytes[at / 8] ^= 1 << (at % 8);
@@ -548,7 +549,7 @@ mod tests {
     #[should_panic(expected = "contract FailedPairsGoFirst")]
     fn a_second_failed_pair_that_is_kept_breaks_a_contract() {
         keeper(|keeper, _, probe| {
-            keeper.litter = [keeper.files(), keeper.files()].concat();
+            keeper.litter = [keeper.pair, keeper.pair].concat();
             keeper.holds_together(7, probe);
         });
     }

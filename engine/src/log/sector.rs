@@ -1,6 +1,6 @@
 //! Sectors of a group: the frame around a piece of payload, bound to its place by the checksum.
 
-use crc_fast::{CrcAlgorithm, Digest, crc32_iscsi};
+use crc_fast::crc32_iscsi;
 
 use crate::config::SECTOR;
 
@@ -127,6 +127,7 @@ pub(crate) fn put_group(
 ) {
     let count =
         u16::try_from(sectors(payload.len())).expect("a group has at most GROUP_MAX sectors");
+    out.reserve(usize::from(count) * SECTOR);
     // The pieces end first: there may be as many as there are numbers for them.
     for (piece, index) in payload.chunks(PAYLOAD).zip(0u16..) {
         let start = out.len();
@@ -155,13 +156,12 @@ pub(crate) fn payload_of(sectors: &[u8]) -> Vec<u8> {
 }
 
 fn checksum(segment: u64, index: u32, rest: &[u8]) -> u32 {
-    let mut place = [0; 12];
-    place[..8].copy_from_slice(&segment.to_le_bytes());
-    place[8..].copy_from_slice(&index.to_le_bytes());
-    let mut sum = Digest::new(CrcAlgorithm::Crc32Iscsi);
-    sum.update(&place);
-    sum.update(rest);
-    sum.finalize() as u32
+    // To copy a sector is quicker than to sum two pieces.
+    let mut placed = [0; 12 + SECTOR - 4];
+    placed[..8].copy_from_slice(&segment.to_le_bytes());
+    placed[8..12].copy_from_slice(&index.to_le_bytes());
+    placed[12..].copy_from_slice(rest);
+    crc32_iscsi(&placed)
 }
 
 pub(crate) fn u64_at(bytes: &[u8], at: usize) -> u64 {

@@ -91,7 +91,7 @@ pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
         synced: 0,
     };
     [Which::A, Which::B]
-        .map(|which| (copy_name(which, 0), copy.sector(which)))
+        .map(|which| (copy_name(which, 0), copy.sector(which).to_vec()))
         .to_vec()
 }
 

@@ -21,13 +21,16 @@ const SEQUENCE_BITS: u32 = 20;
 /// One read in so many goes through the log.
 const LOGGED_READ_EVERY: u64 = 4;
 
+/// Room for most requests in their frames, in bytes.
+const FRAME: usize = 256;
+
 /// The dialect of the engine with its key-value store.
 pub struct KeyValueDialect;
 
 impl Dialect for KeyValueDialect {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         Some(encode_request(
-            &mut Vec::new(),
+            &mut Vec::with_capacity(FRAME),
             ClusterId(CLUSTER),
             &Request::Register {
                 nonce: nonce & !READ,
@@ -59,7 +62,7 @@ impl Dialect for KeyValueDialect {
                 operation,
             }
         };
-        encode_request(&mut Vec::with_capacity(256), ClusterId(CLUSTER), &request)
+        encode_request(&mut Vec::with_capacity(FRAME), ClusterId(CLUSTER), &request)
     }
 
     fn reply(&self, bytes: &[u8]) -> Option<Answer> {

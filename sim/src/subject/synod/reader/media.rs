@@ -232,7 +232,7 @@ impl Media {
             self.promises
                 .iter()
                 .filter(counts)
-                .any(|promise| promise.file.as_str().starts_with(letter))
+                .any(|promise| promise.file.as_bytes().starts_with(letter.as_bytes()))
         };
         if !pairs("promise-a-") || !pairs("promise-b-") {
             return;

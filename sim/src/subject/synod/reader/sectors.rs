@@ -1,6 +1,6 @@
 //! What the sectors of all files have in common.
 
-use crc_fast::{CrcAlgorithm, Digest};
+use crc_fast::crc32_iscsi;
 
 pub(super) const SECTOR: usize = 512;
 /// The most payload in a sector.
@@ -17,13 +17,11 @@ pub(super) mod at {
 
 /// The checksum of a sector continues from where it belongs.
 pub(super) fn is_sound(segment: u64, index: u32, sector: &[u8; SECTOR]) -> bool {
-    let mut place = [0; 12];
-    place[..8].copy_from_slice(&segment.to_le_bytes());
-    place[8..].copy_from_slice(&index.to_le_bytes());
-    let mut sum = Digest::new(CrcAlgorithm::Crc32Iscsi);
-    sum.update(&place);
-    sum.update(&sector[4..]);
-    (sum.finalize() as u32).to_le_bytes() == sector[..4]
+    let mut summed = [0; 8 + SECTOR];
+    summed[8..].copy_from_slice(sector);
+    summed[..8].copy_from_slice(&segment.to_le_bytes());
+    summed[8..12].copy_from_slice(&index.to_le_bytes());
+    crc32_iscsi(&summed).to_le_bytes() == sector[..4]
 }
 
 /// What decimal digits say.
