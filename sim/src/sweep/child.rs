@@ -78,6 +78,9 @@ impl Child {
         }
         command
             .args(arguments)
+            // Memory that one run frees the next one needs: given back to the system in between, it costs
+            // a sixteenth of a sweep's time in page faults.
+            .env("MIMALLOC_PURGE_DELAY", "-1")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
