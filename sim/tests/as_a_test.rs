@@ -8,6 +8,12 @@ synod_sim::test!(
     set = ["network.loss=1%"],
 );
 
+synod_sim::test!(
+    a_reproducer,
+    "../scenarios/regressions/end-of-a-chain.toml",
+    seeds = 70_000_566..70_000_567,
+);
+
 #[test]
 fn a_failing_seed_shows_its_card_and_what_to_paste() {
     let settings = synod_sim::sweep::settings::Settings {

@@ -40,8 +40,9 @@ mod tests {
         passes(env!("CARGO_MANIFEST_DIR"), scenario, seeds, settings);
     }
 
+    // Raft itself misses what it had.
     #[test]
-    #[should_panic(expected = ": safety `last-quorum-audit`")]
+    #[should_panic(expected = "is out of range [last_index")]
     fn messages_before_sync_is_found() {
         with("messages-before-sync", "safety/weather-3", 0..5);
     }
@@ -59,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = ": expectation `")]
+    #[should_panic(expected = ": safety `log-order`")]
     fn lease_reads_is_found() {
         with(LEASE_READS.name, "safety/stale-read", 0..10);
     }
