@@ -118,6 +118,9 @@ fn measured(
     if any(&goals::COMMANDS) {
         figures.extend(commands::figures(times, size.commands));
     }
+    if any(&[goals::BOOT]) {
+        figures.push(commands::boot(times, size.logged));
+    }
     if any(&goals::MIX) {
         let selection = shelf::select(&Settings::default())?;
         eprintln!(

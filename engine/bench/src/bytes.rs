@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use synod_engine::codec::request::{decode_reply, encode_request};
+use synod_engine::config::Config;
 use synod_engine::ids::{ClientAddr, ClusterId, NodeId};
 use synod_engine::io::{Input, Output, Outputs};
 use synod_engine::key_value::KeyValue;
@@ -75,6 +76,21 @@ struct Host {
     ops: Vec<(OpId, DiskOp)>,
 }
 
+impl Host {
+    fn formatted(config: Config) -> Self {
+        let files = Node::<KeyValue, ()>::format(&config);
+        Self::with(config, Files(files.into_iter().collect()))
+    }
+
+    fn with(config: Config, files: Files) -> Self {
+        Self {
+            node: Node::new(config, KeyValue::new(), ()),
+            files,
+            ops: Vec::new(),
+        }
+    }
+}
+
 struct Cluster {
     hosts: Vec<Host>,
     now: Now,
@@ -94,51 +110,93 @@ struct Cluster {
 /// When the nodes come to rest before that.
 #[must_use]
 pub fn run(workload: &Workload) -> Counts {
-    let host = |node| {
-        let config = workload.config(NodeId(node));
-        Host {
-            files: Files(Node::<KeyValue, ()>::format(&config).into_iter().collect()),
-            node: Node::new(config, KeyValue::new(), ()),
-            ops: Vec::new(),
-        }
-    };
-    let mut cluster = Cluster {
-        hosts: (0..NODES).map(host).collect(),
-        now: Now {
-            mono: Mono(1),
-            wall: Wall(0),
-        },
-        wire: VecDeque::new(),
-        asked: VecDeque::new(),
-        clients: Clients::new(workload),
-        counts: Counts::default(),
-        ops: Vec::new(),
-        outputs: Outputs::new(),
-        buffer: Vec::new(),
-    };
-    for node in 0..NODES {
-        let entropy = [node; 32];
-        cluster.step(usize::from(node), Input::Boot { entropy });
+    let hosts = (0..NODES).map(|node| Host::formatted(workload.config(NodeId(node))));
+    Cluster::booted(hosts.collect(), workload).serve(workload)
+}
+
+/// The files of a node that is alone and takes no snapshots: all its history is in its log.
+pub struct Log {
+    config: Config,
+    files: Files,
+}
+
+impl Log {
+    /// What so many commands leave, of clients that have many under way.
+    #[must_use]
+    pub fn of(commands: u64) -> Self {
+        let workload = Workload::many(commands);
+        let config = Config {
+            nodes: 1,
+            snapshot_slots: 0,
+            snapshot_bytes: 0,
+            ..workload.config(NodeId(0))
+        };
+        let mut cluster = Cluster::booted(vec![Host::formatted(config.clone())], &workload);
+        cluster.serve(&workload);
+        let files = cluster.hosts.swap_remove(0).files;
+        Self { config, files }
     }
-    cluster.settle();
-    cluster.step(0, Input::Campaign);
-    cluster.settle();
-    for (from, request) in cluster.clients.register() {
-        let bytes = encode_request(&mut cluster.buffer, CLUSTER, &request);
-        cluster.asked.push_back((from, bytes));
+
+    /// The length of all files.
+    #[must_use]
+    pub fn bytes(&self) -> u64 {
+        self.files.0.values().map(|file| file.len() as u64).sum()
     }
-    cluster.settle();
-    cluster.counts.commands = cluster.clients.answered();
-    assert_eq!(
-        cluster.counts.commands, workload.commands,
-        "all are answered"
-    );
-    cluster.counts
+
+    /// Starts a node on them, which reads them and applies what they say, until it takes part.
+    ///
+    /// # Panics
+    /// When it comes to rest before that.
+    pub fn boot(&mut self) {
+        let host = Host::with(self.config.clone(), std::mem::take(&mut self.files));
+        let mut cluster = Cluster::booted(vec![host], &Workload::many(0));
+        let host = cluster.hosts.swap_remove(0);
+        assert!(host.node.replica().is_some(), "it takes part");
+        self.files = host.files;
+    }
 }
 
 const CLUSTER: ClusterId = ClusterId(1);
 
 impl Cluster {
+    /// These nodes, once they take part.
+    fn booted(hosts: Vec<Host>, workload: &Workload) -> Self {
+        let mut cluster = Self {
+            hosts,
+            now: Now {
+                mono: Mono(1),
+                wall: Wall(0),
+            },
+            wire: VecDeque::new(),
+            asked: VecDeque::new(),
+            clients: Clients::new(workload),
+            counts: Counts::default(),
+            ops: Vec::new(),
+            outputs: Outputs::new(),
+            buffer: Vec::new(),
+        };
+        for (node, byte) in (0..cluster.hosts.len()).zip(0..) {
+            let entropy = [byte; 32];
+            cluster.step(node, Input::Boot { entropy });
+        }
+        cluster.settle();
+        cluster
+    }
+
+    /// The first node leads, and answers all commands.
+    fn serve(&mut self, workload: &Workload) -> Counts {
+        self.step(0, Input::Campaign);
+        self.settle();
+        for (from, request) in self.clients.register() {
+            let bytes = encode_request(&mut self.buffer, CLUSTER, &request);
+            self.asked.push_back((from, bytes));
+        }
+        self.settle();
+        self.counts.commands = self.clients.answered();
+        assert_eq!(self.counts.commands, workload.commands, "all are answered");
+        self.counts
+    }
+
     /// Goes on until nothing is left to do, in rounds: requests, messages, then what was asked of disks.
     fn settle(&mut self) {
         while !self.wire.is_empty() || !self.asked.is_empty() || self.owes() {

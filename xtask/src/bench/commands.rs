@@ -4,7 +4,7 @@ use synod_bench::{Counts, Workload, bytes, typed};
 use synod_reports::figure::Figure;
 use synod_sim::sweep::bench::alone::seconds_of;
 
-use super::goals::COMMANDS;
+use super::goals::{BOOT, COMMANDS};
 
 /// Commands per CPU second, measured so many times, in turn.
 pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
@@ -35,4 +35,14 @@ pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
         .zip(&samples)
         .map(|(name, samples)| Figure::new(name, "commands per CPU second", samples))
         .collect()
+}
+
+/// CPU seconds of a start for each gigabyte of the log that so many commands leave, measured so many times.
+pub fn boot(times: u64, commands: u64) -> Figure {
+    eprintln!("starts with a log of {commands} commands");
+    let mut log = bytes::Log::of(commands);
+    #[expect(clippy::cast_precision_loss, reason = "it is far below 2^53")]
+    let gigabytes = log.bytes() as f64 / 1e9;
+    let samples = (0..times).map(|_| seconds_of(|| log.boot()).1 / gigabytes);
+    Figure::new(BOOT, "CPU seconds per GB", &samples.collect::<Vec<_>>())
 }

@@ -40,6 +40,9 @@ pub const COMMANDS: [&str; 4] = [
     "three replicas, frames and files in memory, one by one",
 ];
 
+/// The figure of a start with a long log.
+pub const BOOT: &str = "boot, a log of 16-byte values";
+
 /// Figures of whole sweeps.
 pub const MIX: [&str; 12] = [
     "seeds of the mix",
@@ -74,7 +77,7 @@ const fn less(name: &'static str, floor: f64, aim: f64) -> Goal {
     }
 }
 
-const GOALS: [Goal; 23] = [
+const GOALS: [Goal; 24] = [
     more(ALONE[0], 6e6, 10e6),
     more(ALONE[1], 0.85e6, 1.5e6),
     more(ALONE[2], 25_000.0, 60_000.0),
@@ -82,6 +85,7 @@ const GOALS: [Goal; 23] = [
     more(COMMANDS[0], 3e6, 5e6),
     more(COMMANDS[1], 0.7e6, 1e6),
     more(COMMANDS[2], 1.2e6, 2e6),
+    less(BOOT, 4.0, 2.0),
     more(MIX[0], 3_600.0, 6_000.0),
     more(MIX[3], 10_000.0, 10_000.0),
     more(MIX[6], 50.0, 50.0),

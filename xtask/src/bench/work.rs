@@ -31,6 +31,8 @@ pub struct Size {
     copies: u32,
     /// What the engine alone agrees on.
     pub commands: u64,
+    /// The commands in the log that a node starts with: a million are some 60 MB.
+    pub logged: u64,
 }
 
 /// The measurement that counts.
@@ -42,6 +44,7 @@ pub const WHOLE: Size = Size {
     idle_seconds: 4_000,
     copies: 400,
     commands: 500_000,
+    logged: 16_000_000,
 };
 
 /// A look.
@@ -53,6 +56,7 @@ pub const QUICK: Size = Size {
     idle_seconds: 1_000,
     copies: 100,
     commands: 50_000,
+    logged: 500_000,
 };
 
 /// What a build that counts does, to be built once more for it: with other seeds than are measured.
