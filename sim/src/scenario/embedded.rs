@@ -344,6 +344,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/smoke/healthy-5.toml"),
     ),
     (
+        "storage/astray-in-a-short-log",
+        include_str!("../../library/storage/astray-in-a-short-log.toml"),
+    ),
+    (
         "storage/bit-rot",
         include_str!("../../library/storage/bit-rot.toml"),
     ),
@@ -412,6 +416,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/storage/misdirected-write.toml"),
     ),
     (
+        "storage/names-in-flux",
+        include_str!("../../library/storage/names-in-flux.toml"),
+    ),
+    (
         "storage/past-the-budget",
         include_str!("../../library/storage/past-the-budget.toml"),
     ),
@@ -434,6 +442,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "storage/restarts-in-elections",
         include_str!("../../library/storage/restarts-in-elections.toml"),
+    ),
+    (
+        "storage/rot-behind-overruled-votes",
+        include_str!("../../library/storage/rot-behind-overruled-votes.toml"),
     ),
     (
         "storage/rot-in-service",
@@ -470,6 +482,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "storage/transfer-interrupted",
         include_str!("../../library/storage/transfer-interrupted.toml"),
+    ),
+    (
+        "storage/transfer-outdated",
+        include_str!("../../library/storage/transfer-outdated.toml"),
     ),
     (
         "storage/write-errors",

@@ -233,6 +233,7 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
         "smoke/healthy-3",
         "storage/fetched-snapshot-rots",
         "storage/last-copy",
+        "storage/rot-behind-overruled-votes",
     ];
     assert_eq!(missing, unread);
     let refused = of("abd", &["smoke/healthy-3"]).expect_err("its script swaps and deletes");
