@@ -97,12 +97,6 @@ impl Config {
         }
     }
 
-    /// How many nodes make a majority.
-    #[must_use]
-    pub const fn quorum(&self) -> usize {
-        self.nodes as usize / 2 + 1
-    }
-
     /// What replicas call their cluster among themselves. One that counts other quorums, keeps other
     /// sessions, or gives the log another meaning, is of another cluster.
     #[must_use]

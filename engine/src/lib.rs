@@ -23,6 +23,7 @@ pub mod message;
 pub mod node;
 pub mod outbox;
 pub mod probe;
+pub mod quorum;
 pub mod record;
 pub mod recovered;
 pub mod replica;

@@ -36,6 +36,7 @@ use crate::ids::{Ballot, ClientAddr, Incarnation, Lsn, NodeId, Slot};
 use crate::message::{Message, Request};
 use crate::outbox::{Ack, Outbox};
 use crate::probe::Probe;
+use crate::quorum::Quorum;
 use crate::recovered::Recovered;
 use crate::roles::acceptor::Acceptor;
 use crate::roles::elector::{Elector, Stand, Urge};
@@ -70,6 +71,7 @@ const BACKLOG_BYTES: usize = 1 << 28;
 #[derive(Clone, Hash, Debug)]
 pub struct Replica<M, P> {
     config: Config,
+    quorum: Quorum,
     incarnation: Incarnation,
     probe: P,
     acceptor: Acceptor,
@@ -124,16 +126,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let (me, nodes) = (config.node, config.nodes);
         let even = nodes % 2 == 0;
         let half = probe.flip(Bug::HalfIsAQuorum, false, even);
-        let quorum = config.quorum() - usize::from(half);
+        let quorum = Quorum::majority(nodes);
         let mut replica = Self {
+            quorum: if half { quorum.one_short() } else { quorum },
             acceptor: Acceptor::default(),
-            proposer: Proposer::new(&config, recovered.incarnation, quorum),
-            learner: Learner::new(quorum, Slot(0)),
+            proposer: Proposer::new(&config, recovered.incarnation),
+            learner: Learner::new(Slot(0)),
             executor: Executor::new(machine, config.sessions as usize, salt),
             elector: Elector::new(
                 me,
                 nodes,
-                quorum,
                 (config.election_min, config.election_max),
                 now.mono,
                 dice,
@@ -267,7 +269,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let next = if reuses { promised } else { next };
         let waits = self.awaits_promises(now);
         let waits = self.probe.flip(Bug::SlowPromiseNotAwaited, waits, false);
-        match self.elector.on_deadline(now, next, waits, &mut self.probe) {
+        match self
+            .elector
+            .on_deadline(now, next, waits, &self.quorum, &mut self.probe)
+        {
             Some(Urge::Canvass(_)) if self.lost.is_some() => {}
             Some(Urge::Canvass(ballot)) => self.canvass(now, ballot, fx),
             Some(Urge::StepDown) => self.resign(now, fx),

@@ -6,7 +6,7 @@ use crate::bugs::Bug;
 use crate::contract;
 use crate::effects::{Effects, To};
 use crate::fact::Fact;
-use crate::ids::{Ballot, NodeId, Slot};
+use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::{Message, Vote};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
@@ -20,7 +20,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn canvass(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.abandon(now, fx);
         fx.sends.push((To::Peers, Message::Canvass { ballot }));
-        let alone = self.config.quorum() == 1;
+        let alone = self
+            .quorum
+            .is_reached(NodeSet::from_iter([self.config.node]));
         if self
             .probe
             .flip(Bug::DeafCandidateDeposesForever, alone, true)
@@ -75,7 +77,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.learn_of(promised);
         self.librarian.hear_of(chosen_below, from);
         self.fetch(now, fx);
-        if granted && self.elector.on_grant(from, ballot) {
+        if granted && self.elector.on_grant(from, ballot, &self.quorum) {
             self.campaign(now, ballot, fx);
         }
     }
@@ -351,10 +353,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         page: Page,
         fx: &mut Effects,
     ) {
-        let own = from == self.config.node;
         match self
             .proposer
-            .on_promise(now, from, own, ballot, page, &mut self.probe)
+            .on_promise(now, from, ballot, page, &self.quorum, &mut self.probe)
         {
             Progress::Nothing => {}
             Progress::Page(node, slot) => {
@@ -370,7 +371,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Phase 1 is complete: leads, and proposes again at its own ballot whatever might be chosen.
     pub(super) fn take_over(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let chosen_end = self.learner.chosen_end();
-        let plan = self.proposer.lead(chosen_end, &mut self.probe);
+        let plan = self
+            .proposer
+            .lead(chosen_end, &self.quorum, &mut self.probe);
         self.probe.fact(|| Fact::Led(ballot));
         if let Some(last) = self.led.replace(ballot) {
             self.desk.forget_before(last);

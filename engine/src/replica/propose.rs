@@ -84,7 +84,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.elector.leads().is_none() || self.proposer.proposal(slot).is_none() {
             return;
         }
-        if self.learner.on_vote(voter, ballot, slot, &mut self.probe)
+        if self
+            .learner
+            .on_vote(voter, ballot, slot, &self.quorum, &mut self.probe)
             && let Some(value) = self.proposer.proposal(slot).cloned()
         {
             self.learner.choose(slot, value, &mut self.probe);

@@ -162,7 +162,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
         let idle = self.reads.confirmed == self.reads.round;
         let earlier = self.probe.flip(Bug::ReadIndexAfterConfirm, false, !idle);
-        let fresh = self.elector.hears_quorum(now);
+        let fresh = self.elector.hears_quorum(now, &self.quorum);
         let leased = self.probe.flip(Bug::ReadLeaseFromAckReceipt, false, fresh);
         let round = if leased {
             self.reads.confirmed
@@ -204,15 +204,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let twice = self
             .probe
             .flip(Bug::ReadConfirmedByOnePeerTwice, false, again);
-        if self.reads.answers.len() + usize::from(twice) < self.config.quorum() {
+        let (round, answers) = (current, self.reads.answers);
+        let counted_twice = twice && answers.len() + 1 >= self.quorum.size();
+        if !self.quorum.is_reached(answers) && !counted_twice {
             return;
         }
-        let (round, answers) = (current, self.reads.answers.len());
         contract!(
             self.probe,
             ReadsAreConfirmedByAQuorum,
-            answers >= self.config.quorum(),
-            "round {round} is confirmed by {answers} nodes"
+            self.quorum.is_reached(answers),
+            "round {round} is confirmed by {} nodes",
+            answers.len()
         );
         self.reads.confirmed = round;
         self.serve_reads(fx);

@@ -14,6 +14,7 @@ use crate::contract::OrNothing;
 use crate::dice::Dice;
 use crate::ids::{Ballot, NodeId, NodeSet};
 use crate::probe::Probe;
+use crate::quorum::Quorum;
 use crate::time::{Mono, Span};
 
 /// The longest backoff: the election timeout's range, doubled so many times.
@@ -61,7 +62,6 @@ pub enum Urge {
 #[derive(Clone, Hash, Debug)]
 pub struct Elector {
     me: NodeId,
-    quorum: usize,
     timeout: (Span, Span),
     stand: Stand,
     /// Whom this node follows, and at which ballot.
@@ -83,18 +83,10 @@ pub struct Elector {
 impl Elector {
     /// A node that has just come back, and follows nobody.
     #[must_use]
-    pub fn new(
-        me: NodeId,
-        nodes: u8,
-        quorum: usize,
-        timeout: (Span, Span),
-        now: Mono,
-        mut dice: Dice,
-    ) -> Self {
+    pub fn new(me: NodeId, nodes: u8, timeout: (Span, Span), now: Mono, mut dice: Dice) -> Self {
         let wake_at = now + dice.between(timeout.0, timeout.1);
         Self {
             me,
-            quorum,
             timeout,
             stand: Stand::Following,
             leader: None,
@@ -116,8 +108,8 @@ impl Elector {
     /// Whether a quorum has answered this leader within a follower's least patience, which only a
     /// mutant takes for a lease.
     #[must_use]
-    pub fn hears_quorum(&self, now: Mono) -> bool {
-        self.answering(now, self.timeout.0) >= self.quorum
+    pub fn hears_quorum(&self, now: Mono, quorum: &Quorum) -> bool {
+        quorum.is_reached(self.answering(now, self.timeout.0))
     }
 
     /// What this node strives for.
@@ -218,7 +210,7 @@ impl Elector {
     }
 
     /// A peer would promise. Says when that makes a quorum: the campaign may begin.
-    pub fn on_grant(&mut self, from: NodeId, ballot: Ballot) -> bool {
+    pub fn on_grant(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool {
         let Stand::Canvassing {
             ballot: mine,
             granted,
@@ -226,7 +218,8 @@ impl Elector {
         else {
             return false;
         };
-        *mine == ballot && granted.insert(from) && granted.len() == self.quorum
+        let lacked = !quorum.is_reached(*granted);
+        *mine == ballot && granted.insert(from) && lacked && quorum.is_reached(*granted)
     }
 
     /// The campaign begins.
@@ -317,6 +310,7 @@ impl Elector {
         now: Mono,
         next: Ballot,
         waits: bool,
+        quorum: &Quorum,
         probe: &mut P,
     ) -> Option<Urge> {
         if now < self.wake_at {
@@ -324,7 +318,7 @@ impl Elector {
         }
         if self.leads().is_some() {
             self.wake_at = now + self.timeout.0;
-            let alone = self.answering(now, self.timeout.1) < self.quorum;
+            let alone = !quorum.is_reached(self.answering(now, self.timeout.1));
             return probe
                 .flip(Bug::NoQuorumCheckPartialPartition, alone, false)
                 .then_some(Urge::StepDown);
@@ -350,12 +344,11 @@ impl Elector {
         Some(Urge::Canvass(next))
     }
 
-    /// How many nodes answered this leader within that time, itself included.
-    fn answering(&self, now: Mono, within: Span) -> usize {
-        let me = usize::from(self.me.0);
-        let answers = self.answered_at.iter().enumerate();
-        let fresh = answers.filter(|(node, at)| *node == me || now - **at < within);
-        fresh.count()
+    /// Who answered this leader within that time, itself included.
+    fn answering(&self, now: Mono, within: Span) -> NodeSet {
+        let answers = self.answered_at.iter().zip((0..).map(NodeId));
+        let fresh = answers.filter(|(at, node)| *node == self.me || now - **at < within);
+        fresh.map(|(_, node)| node).collect()
     }
 
     /// Whether this node campaigns and gives itself no end, which only a mutant does.
@@ -391,7 +384,11 @@ mod tests {
     const HIGH: Span = Span(200);
 
     fn elector() -> Elector {
-        Elector::new(NodeId(0), 3, 2, (LOW, HIGH), Mono(0), Dice::new([1; 32]))
+        Elector::new(NodeId(0), 3, (LOW, HIGH), Mono(0), Dice::new([1; 32]))
+    }
+
+    fn three() -> Quorum {
+        Quorum::majority(3)
     }
 
     fn ballot(round: u64, node: u8) -> Ballot {
@@ -438,17 +435,17 @@ mod tests {
         let mut elector = elector();
         let next = ballot(1, 0);
         assert_eq!(
-            elector.on_deadline(Mono(200), next, false, &mut ()),
+            elector.on_deadline(Mono(200), next, false, &three(), &mut ()),
             Some(Urge::Canvass(next))
         );
         assert!(
-            !elector.on_grant(NodeId(0), next),
+            !elector.on_grant(NodeId(0), next, &three()),
             "its own grant is counted already"
         );
-        assert!(!elector.on_grant(NodeId(1), ballot(7, 0)));
-        assert!(elector.on_grant(NodeId(1), next));
+        assert!(!elector.on_grant(NodeId(1), ballot(7, 0), &three()));
+        assert!(elector.on_grant(NodeId(1), next, &three()));
         assert!(
-            !elector.on_grant(NodeId(2), next),
+            !elector.on_grant(NodeId(2), next, &three()),
             "the campaign begins once"
         );
     }
@@ -459,11 +456,11 @@ mod tests {
         elector.lead(ballot(1, 0), Mono(1000), &mut ());
         elector.on_answer(NodeId(2), Mono(1100));
         assert_eq!(
-            elector.on_deadline(Mono(1200), ballot(2, 0), false, &mut ()),
+            elector.on_deadline(Mono(1200), ballot(2, 0), false, &three(), &mut ()),
             None
         );
         assert_eq!(
-            elector.on_deadline(Mono(1300), ballot(2, 0), false, &mut ()),
+            elector.on_deadline(Mono(1300), ballot(2, 0), false, &three(), &mut ()),
             Some(Urge::StepDown)
         );
     }
@@ -575,6 +572,7 @@ mod tests {
             elector.deadline(),
             ballot(5, 0),
             false,
+            &three(),
             &mut Full::default(),
         );
     }

@@ -9,6 +9,7 @@ use crate::contract;
 use crate::fact::Fact;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::probe::Probe;
+use crate::quorum::Quorum;
 use crate::sorted::Sorted;
 
 /// Who voted in one slot at the leader's ballot.
@@ -22,7 +23,6 @@ struct Tally {
 /// Tallies of undecided slots, and the chosen ones that wait for those before them.
 #[derive(Clone, Hash, Debug)]
 pub struct Learner {
-    quorum: usize,
     /// The ballot that is tallied.
     ballot: Ballot,
     tallies: Sorted<Slot, Tally>,
@@ -35,9 +35,8 @@ pub struct Learner {
 impl Learner {
     /// A learner that knows all slots below to be chosen.
     #[must_use]
-    pub const fn new(quorum: usize, chosen_below: Slot) -> Self {
+    pub const fn new(chosen_below: Slot) -> Self {
         Self {
-            quorum,
             ballot: Ballot::ZERO,
             tallies: Sorted::new(),
             ahead: Sorted::new(),
@@ -116,6 +115,7 @@ impl Learner {
         voter: NodeId,
         ballot: Ballot,
         slot: Slot,
+        quorum: &Quorum,
         probe: &mut P,
     ) -> bool {
         if probe.flip(Bug::AckBallotUnchecked, ballot != self.ballot, false) || self.is_chosen(slot)
@@ -134,20 +134,21 @@ impl Learner {
         if probe.flip(Bug::AcceptAckCountedTwice, new, true) {
             tally.count += 1;
         }
-        let chosen = tally.count >= self.quorum;
+        let counted_twice = tally.count > tally.voters.len() && tally.count >= quorum.size();
+        let chosen = quorum.is_reached(tally.voters) || counted_twice;
         let chosen = probe.flip(
             Bug::ReplyBeforeQuorum,
             chosen,
-            tally.voters.len() >= 2.min(self.quorum),
+            tally.voters.len() >= 2.min(quorum.size()),
         );
         if chosen {
-            let voters = tally.voters.len();
             contract!(
                 probe,
                 ChosenMeansQuorum,
-                voters >= self.quorum,
-                "slot {slot} is chosen with {voters} of the {} votes that a quorum takes",
-                self.quorum
+                quorum.is_reached(tally.voters),
+                "slot {slot} is chosen with {} of the {} votes that a quorum takes",
+                tally.voters.len(),
+                quorum.size()
             );
         }
         chosen
@@ -224,22 +225,26 @@ mod tests {
         Value(text.as_bytes().into())
     }
 
+    fn three() -> Quorum {
+        Quorum::majority(3)
+    }
+
     #[test]
     fn nodes_are_counted_and_not_messages() {
-        let (mut learner, mut probe) = (Learner::new(2, Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
-        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &mut probe));
-        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &mut probe));
+        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
+        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
         assert!(
-            !learner.on_vote(NodeId(2), Ballot::ZERO, Slot(0), &mut probe),
+            !learner.on_vote(NodeId(2), Ballot::ZERO, Slot(0), &three(), &mut probe),
             "an old ballot does not count"
         );
-        assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &mut probe));
+        assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
     }
 
     #[test]
     fn slots_are_released_in_order() {
-        let (mut learner, mut probe) = (Learner::new(2, Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.choose(Slot(1), value("b"), &mut probe);
         assert_eq!(learner.release(&mut probe), None);
         assert_eq!(
@@ -257,31 +262,31 @@ mod tests {
 
     #[test]
     fn another_ballot_begins_without_votes() {
-        let (mut learner, mut probe) = (Learner::new(2, Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
-        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &mut probe));
+        assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
         let next = BALLOT.next_for(NodeId(0));
         learner.lead(next, &mut probe);
-        assert!(!learner.on_vote(NodeId(2), next, Slot(0), &mut probe));
-        assert!(learner.on_vote(NodeId(1), next, Slot(0), &mut probe));
+        assert!(!learner.on_vote(NodeId(2), next, Slot(0), &three(), &mut probe));
+        assert!(learner.on_vote(NodeId(1), next, Slot(0), &three(), &mut probe));
     }
 
     #[test]
     fn votes_are_counted_until_their_slot_is_chosen() {
-        let (mut learner, mut probe) = (Learner::new(2, Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
-        learner.on_vote(NodeId(1), BALLOT, Slot(0), &mut probe);
+        learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
         let voted: Vec<_> = learner.voters(Slot(0)).iter().collect();
         assert_eq!(voted, [NodeId(1)], "the others are asked again");
-        assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &mut probe));
+        assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
         learner.choose(Slot(0), value("a"), &mut probe);
-        assert!(!learner.on_vote(NodeId(0), BALLOT, Slot(0), &mut probe));
+        assert!(!learner.on_vote(NodeId(0), BALLOT, Slot(0), &three(), &mut probe));
         assert_eq!(learner.tallied(), 0);
     }
 
     #[test]
     fn a_snapshot_fills_a_hole_and_what_is_behind_it_goes_on() {
-        let (mut learner, mut probe) = (Learner::new(2, Slot(0)), Full::default());
+        let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         for slot in [1, 3, 5].map(Slot) {
             learner.choose(slot, value("a"), &mut probe);
         }
@@ -294,13 +299,13 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract ChosenPrefixMonotonic")]
     fn a_prefix_that_shrinks_breaks_its_contract() {
-        Learner::new(2, Slot(4)).resume(Slot(3), &mut Full::default());
+        Learner::new(Slot(4)).resume(Slot(3), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract TalliedBallotsIncrease")]
     fn a_ballot_counted_twice_breaks_its_contract() {
-        let mut learner = Learner::new(2, Slot(0));
+        let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
             learner.lead(BALLOT, &mut Full::default());
         }
@@ -312,12 +317,12 @@ mod tests {
     )]
     fn one_voter_counted_twice_breaks_a_contract() {
         let (mut learner, mut probe) = (
-            Learner::new(2, Slot(0)),
+            Learner::new(Slot(0)),
             Full::new(Some(Bug::AcceptAckCountedTwice)),
         );
         learner.lead(BALLOT, &mut probe);
         for _ in 0..2 {
-            learner.on_vote(NodeId(1), BALLOT, Slot(0), &mut probe);
+            learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
         }
     }
 
@@ -325,13 +330,13 @@ mod tests {
     #[should_panic(expected = "contract ChosenAtOneBallot")]
     fn a_vote_at_an_old_ballot_that_counts_breaks_a_contract() {
         let mut probe = Full::new(Some(Bug::AckBallotUnchecked));
-        Learner::new(2, Slot(0)).on_vote(NodeId(1), BALLOT, Slot(0), &mut probe);
+        Learner::new(Slot(0)).on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
     }
 
     #[test]
     #[should_panic(expected = "contract ChosenAreReleasedOnce")]
     fn a_slot_released_again_breaks_its_contract() {
-        let mut learner = Learner::new(2, Slot(4));
+        let mut learner = Learner::new(Slot(4));
         learner.ahead.insert(Slot(3), value("a"));
         learner.release(&mut Full::default());
     }
@@ -339,7 +344,7 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract ChosenOnce")]
     fn a_slot_chosen_again_breaks_its_contract() {
-        let mut learner = Learner::new(2, Slot(0));
+        let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
             learner.choose(Slot(3), value("a"), &mut Full::default());
         }

@@ -26,7 +26,6 @@ const RESEND_MAX: u64 = 7;
 pub struct Proposer {
     /// This node, in this boot.
     me: (NodeId, Incarnation),
-    quorum: usize,
     window: usize,
     batch: (usize, usize),
     delay: Span,
@@ -43,12 +42,11 @@ pub struct Proposer {
 }
 
 impl Proposer {
-    /// A proposer that is idle; so many promises let it lead.
+    /// A proposer that is idle.
     #[must_use]
-    pub fn new(config: &Config, incarnation: Incarnation, quorum: usize) -> Self {
+    pub fn new(config: &Config, incarnation: Incarnation) -> Self {
         Self {
             me: (config.node, incarnation),
-            quorum,
             window: usize::try_from(config.window).unwrap_or(usize::MAX),
             batch: (config.batch_count as usize, config.batch_bytes as usize),
             delay: config.batch_delay,

@@ -87,7 +87,13 @@ fn half_of_the_nodes_choose_nothing() {
         replica.learner.lead(BALLOT, &mut replica.probe);
         let mut vote = |voter| {
             let learner = &mut replica.learner;
-            learner.on_vote(NodeId(voter), BALLOT, Slot(0), &mut replica.probe)
+            learner.on_vote(
+                NodeId(voter),
+                BALLOT,
+                Slot(0),
+                &replica.quorum,
+                &mut replica.probe,
+            )
         };
         vote(0) || vote(1)
     };

@@ -119,7 +119,9 @@ fn a_request_that_waits_for_nothing_breaks_a_contract() {
 fn votes_for_what_nobody_proposed_break_a_contract() {
     broken(|replica| {
         let probe = &mut replica.probe;
-        replica.learner.on_vote(NodeId(1), BALLOT, Slot(0), probe);
+        replica
+            .learner
+            .on_vote(NodeId(1), BALLOT, Slot(0), &replica.quorum, probe);
     });
 }
 

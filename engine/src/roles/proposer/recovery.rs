@@ -10,6 +10,7 @@ use crate::contract;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
+use crate::quorum::Quorum;
 use crate::sorted::Sorted;
 use crate::time::{Mono, Span};
 
@@ -71,20 +72,20 @@ impl Proposer {
         late.map(|peer| (peer, recovery.wanted(peer).0)).collect()
     }
 
-    /// A page of a promise at `ballot` from `node`; `own` says that it is this node's own. How long it took says
-    /// when to ask again for the next one, and to send again what is proposed: where messages are slow, more of
-    /// them make it worse.
+    /// A page of a promise at `ballot` from `node`, which may be this one. How long it took says when to ask
+    /// again for the next one, and to send again what is proposed: where messages are slow, more of them make it
+    /// worse.
     pub fn on_promise<P: Probe>(
         &mut self,
         now: Mono,
         node: NodeId,
-        own: bool,
         ballot: Ballot,
         page: Page,
+        quorum: &Quorum,
         probe: &mut P,
     ) -> Progress {
         let Page { from, votes, next } = page;
-        let (quorum, shortest, longest) = (self.quorum, self.resend, self.resend_max);
+        let (own, shortest, longest) = (node == self.me.0, self.resend, self.resend_max);
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Progress::Nothing;
         };
@@ -119,7 +120,7 @@ impl Proposer {
                         let copies = recovery.copies.entry(vote.slot).or_insert(1);
                         if vote.value == best.value {
                             *copies += 1;
-                            best.chosen = *copies >= quorum;
+                            best.chosen = *copies >= quorum.size();
                         } else if vote.ballot > best.ballot {
                             *copies = 1;
                         }
@@ -159,8 +160,8 @@ impl Proposer {
         recovery.last_pages += 1;
         if probe.flip(
             Bug::PromiseCountedTwice,
-            recovery.complete.len() >= quorum,
-            recovery.last_pages >= quorum,
+            quorum.is_reached(recovery.complete),
+            recovery.last_pages >= quorum.size(),
         ) {
             Progress::Complete
         } else {
@@ -174,7 +175,12 @@ impl Proposer {
     /// A candidate that was overtaken may know more chosen slots than its promises report. What it
     /// proposes anew comes behind them: a vote at its ballot for another value, below its commit
     /// point, would be taken for chosen.
-    pub fn lead<P: Probe>(&mut self, chosen_end: Slot, probe: &mut P) -> Vec<Vote> {
+    pub fn lead<P: Probe>(
+        &mut self,
+        chosen_end: Slot,
+        quorum: &Quorum,
+        probe: &mut P,
+    ) -> Vec<Vote> {
         if !matches!(self.phase, Phase::Recovering(_)) {
             return Vec::new();
         }
@@ -184,11 +190,11 @@ impl Proposer {
         contract!(
             probe,
             LeadsWithQuorumOfPromises,
-            recovery.complete.len() >= self.quorum,
+            quorum.is_reached(recovery.complete),
             "{} leads with {} of the {} promises that a quorum takes",
             recovery.ballot,
             recovery.complete.len(),
-            self.quorum
+            quorum.size()
         );
         let Recovery {
             ballot,

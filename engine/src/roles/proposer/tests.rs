@@ -5,6 +5,7 @@ use crate::command::Value;
 use crate::ids::{Ballot, ClientAddr, ClusterId, Sequence, Slot};
 use crate::message::{RequestId, Vote};
 use crate::probe::Full;
+use crate::quorum::Quorum;
 
 const BALLOT: Ballot = Ballot {
     round: 3,
@@ -15,7 +16,11 @@ fn proposer() -> Proposer {
     let mut config = Config::new(ClusterId(1), NodeId(0), 3);
     config.window = 2;
     config.batch_count = 2;
-    Proposer::new(&config, Incarnation(1), config.quorum())
+    Proposer::new(&config, Incarnation(1))
+}
+
+fn three() -> Quorum {
+    Quorum::majority(3)
 }
 
 fn vote(slot: u64, round: u64, text: &str) -> Vote {
@@ -47,13 +52,13 @@ fn phase_1_takes_the_highest_vote_and_fills_holes() {
         proposer.on_promise(
             Mono(0),
             NodeId(node),
-            false,
             BALLOT,
             Page {
                 from: Slot(from),
                 votes,
                 next,
             },
+            &three(),
             &mut probe,
         )
     };
@@ -71,7 +76,7 @@ fn phase_1_takes_the_highest_vote_and_fills_holes() {
     let last = hear(2, 2, vec![vote(2, 2, "y")], None);
     assert_eq!(last, Progress::Complete);
     let plan: Vec<_> = proposer
-        .lead(Slot(0), &mut probe)
+        .lead(Slot(0), &three(), &mut probe)
         .into_iter()
         .map(|vote| String::from_utf8_lossy(&vote.value.0).into_owned())
         .collect();
@@ -118,7 +123,7 @@ fn what_took_long_is_repeated_later_in_both_phases() {
         let votes = vec![vote(from, 1, "x")];
         let (from, next) = (Slot(from), next.map(Slot));
         let page = Page { from, votes, next };
-        proposer.on_promise(Mono(now), NodeId(node), false, BALLOT, page, &mut probe)
+        proposer.on_promise(Mono(now), NodeId(node), BALLOT, page, &three(), &mut probe)
     };
     // The short answer to a repeated question comes first, and tells less.
     hear(&mut proposer, 3 * usual, 1, 0, Some(1));
@@ -133,7 +138,7 @@ fn what_took_long_is_repeated_later_in_both_phases() {
         hear(&mut proposer, 4 * usual, 2, 0, None),
         Progress::Complete
     );
-    proposer.lead(Slot(0), &mut ());
+    proposer.lead(Slot(0), &three(), &mut ());
     proposer.start(Slot(1), Value::noop(), Mono(0), &mut ());
     assert_eq!(proposer.deadline(), Some(Mono(8 * usual)));
 }
@@ -182,7 +187,7 @@ fn what_a_later_value_has_overtaken_is_soon_sent_again() {
 #[test]
 fn after_a_short_break_all_is_soon_sent_again() {
     let config = Config::new(ClusterId(1), NodeId(0), 3);
-    let (mut proposer, mut probe) = (Proposer::new(&config, Incarnation(0), 2), Full::default());
+    let (mut proposer, mut probe) = (Proposer::new(&config, Incarnation(0)), Full::default());
     proposer.usurp(BALLOT, Slot(0));
     for slot in 0..8 {
         let began = Mono(Span::from_millis(slot).0);
@@ -238,7 +243,7 @@ fn a_leader_waits_for_a_value_that_is_lost_before_it_is_far_away() {
 fn a_lead_without_a_quorum_breaks_its_contract() {
     let mut proposer = proposer();
     proposer.recover(BALLOT, Slot(0), Mono(0));
-    proposer.lead(Slot(0), &mut Full::default());
+    proposer.lead(Slot(0), &three(), &mut Full::default());
 }
 
 /// A proposer with this bug that has heard, from two nodes, of an old vote in slot 0 and of a newer
@@ -252,7 +257,7 @@ fn recovered(bug: Bug) -> (Proposer, Full) {
             votes: vec![vote(0, round, "x")],
             next: None,
         };
-        proposer.on_promise(Mono(0), NodeId(node), false, BALLOT, page, &mut probe);
+        proposer.on_promise(Mono(0), NodeId(node), BALLOT, page, &three(), &mut probe);
     }
     (proposer, probe)
 }
@@ -267,7 +272,7 @@ fn a_lower_vote_that_is_kept_breaks_a_contract() {
 fn what_is_new_comes_behind_all_that_was_learned_meanwhile() {
     let (mut proposer, mut probe) = recovered(Bug::NoAcceptRetransmit);
     let plan: Vec<_> = proposer
-        .lead(Slot(3), &mut probe)
+        .lead(Slot(3), &three(), &mut probe)
         .into_iter()
         .map(|vote| (vote.slot, vote.value.is_noop()))
         .collect();
@@ -279,7 +284,7 @@ fn what_is_new_comes_behind_all_that_was_learned_meanwhile() {
 #[should_panic(expected = "contract ReportedSlotsAreProposed")]
 fn a_reported_slot_that_is_left_out_breaks_a_contract() {
     let (mut proposer, mut probe) = recovered(Bug::NextSlotFromOwnLog);
-    proposer.lead(Slot(0), &mut probe);
+    proposer.lead(Slot(0), &three(), &mut probe);
 }
 
 #[test]
@@ -338,7 +343,7 @@ fn a_hole_that_is_left_breaks_a_contract() {
             votes: vec![vote(1, 1, "x")],
             next: None,
         };
-        proposer.on_promise(Mono(0), NodeId(node), false, BALLOT, page, &mut probe);
+        proposer.on_promise(Mono(0), NodeId(node), BALLOT, page, &three(), &mut probe);
     }
-    proposer.lead(Slot(0), &mut probe);
+    proposer.lead(Slot(0), &three(), &mut probe);
 }

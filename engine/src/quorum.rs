@@ -1,0 +1,67 @@
+//! Who decides. A replica has one [`Quorum`], and lends it to whichever role counts answers: no role keeps a
+//! copy, or knows how many make a majority.
+
+use crate::ids::{NodeId, NodeSet};
+
+/// The members of a cluster, and which sets of them decide: any two of those share a member.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Quorum {
+    members: NodeSet,
+    size: usize,
+}
+
+impl Quorum {
+    /// More than half of the nodes `0..nodes`, which are 63 at most.
+    #[must_use]
+    pub fn majority(nodes: u8) -> Self {
+        Self {
+            members: (0..nodes).map(NodeId).collect(),
+            size: usize::from(nodes) / 2 + 1,
+        }
+    }
+
+    /// The same with one member less, which only a mutant takes for enough.
+    #[must_use]
+    pub(crate) const fn one_short(self) -> Self {
+        let size = self.size - 1;
+        Self { size, ..self }
+    }
+
+    /// Whether these decide. Who is no member counts for nothing.
+    #[must_use]
+    #[inline]
+    pub const fn is_reached(&self, by: NodeSet) -> bool {
+        NodeSet(by.0 & self.members.0).len() >= self.size
+    }
+
+    /// How many members it takes: for people to read, and for mutants that count messages.
+    #[must_use]
+    pub const fn size(&self) -> usize {
+        self.size
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_two_sets_that_decide_share_a_member_and_of_two_sides_of_an_odd_cluster_one_does() {
+        for nodes in 1..=6 {
+            let quorum = Quorum::majority(nodes);
+            let all = (1 << nodes) - 1;
+            for one in 0..=all {
+                let sides = [one, all & !one].map(|side| quorum.is_reached(NodeSet(side)));
+                assert_ne!(sides, [true, true]);
+                assert!(nodes % 2 == 0 || sides != [false, false]);
+            }
+        }
+    }
+
+    #[test]
+    fn strangers_do_not_count() {
+        let quorum = Quorum::majority(3);
+        assert!(!quorum.is_reached([0, 3, 4].map(NodeId).into_iter().collect()));
+        assert!(quorum.is_reached([0, 2].map(NodeId).into_iter().collect()));
+    }
+}
