@@ -116,6 +116,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/deposed-leader-commits.toml"),
     ),
     (
+        "regressions/elections-fill-the-disk",
+        include_str!("../../library/regressions/elections-fill-the-disk.toml"),
+    ),
+    (
         "regressions/end-of-a-chain",
         include_str!("../../library/regressions/end-of-a-chain.toml"),
     ),
