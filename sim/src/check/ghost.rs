@@ -81,6 +81,8 @@ pub struct Ghost {
     led: Vec<BallotWord>,
     /// Media are read: without them nothing is chosen.
     media: bool,
+    /// The vote that became durable last had been so before.
+    is_rewritten: bool,
     checked: u64,
 }
 
@@ -110,6 +112,7 @@ impl Ghost {
             chosen_below: 0,
             led: Vec::new(),
             media,
+            is_rewritten: false,
             checked: 0,
         }
     }
@@ -141,6 +144,12 @@ impl Ghost {
         self.acceptors
             .get(usize::from(node.0))
             .map_or(BallotWord::NONE, |acceptor| acceptor.promised)
+    }
+
+    /// Whether the durable vote that it has heard of last was on the media of that replica before.
+    #[must_use]
+    pub const fn is_rewritten(&self) -> bool {
+        self.is_rewritten
     }
 
     /// What was proposed in each slot, and who voted for it durably.
@@ -237,11 +246,12 @@ impl Ghost {
         let quorum = self.acceptors.len() as u32 / 2 + 1;
         let tally = self.propose(node, "votes for", slot, ballot, value)?;
         let bit = 1 << node.0;
-        if tally.voters & bit != 0 {
+        let (before, voters) = (tally.voters, tally.voters | bit);
+        tally.voters = voters;
+        self.is_rewritten = voters == before;
+        if self.is_rewritten {
             return Ok(());
         }
-        tally.voters |= bit;
-        let voters = tally.voters;
         if voters.count_ones() >= quorum {
             self.rests_on_nothing_lost(slot, ballot, voters, quorum)?;
             self.choose(slot, ballot, value)?;

@@ -9,7 +9,7 @@
 //! vote that was cast in time and waited for the disk is told from one that was cast against the
 //! promise by what the promise said. A vote is a promise as well: the votes of a boot come to the
 //! media in the order in which they were cast, and their ballots never fall. Whoever does not trust
-//! a sync that failed writes the same votes anew, though they may be there already.
+//! a sync that failed, or cleans its log, writes votes anew that are there already.
 //!
 //! Who has repaired a damaged log may leave out what it lost and nothing rests on
 //! ([`Ghost::may_have_lost`]).
@@ -28,18 +28,10 @@ use crate::subject::process::{Claim, Durable, Promise, Report};
 /// The checker.
 #[derive(Clone, Debug)]
 pub struct Promises {
-    /// By replica, the votes of its present boot; none when it is down or recovers: it may write old
-    /// votes anew, and what it never synced survives in any order.
-    cast: Vec<Option<Cast>>,
+    /// By replica, the highest ballot of the votes that came to the media in its present boot; none when it is
+    /// down or recovers: what it never synced survives in any order.
+    highest: Vec<Option<BallotWord>>,
     checked: u64,
-}
-
-/// The votes of a boot that came to the media.
-#[derive(Clone, Debug, Default)]
-struct Cast {
-    highest: Option<BallotWord>,
-    /// Slot, ballot and value of each, in order.
-    votes: Vec<(u64, BallotWord, u64)>,
 }
 
 impl Checker for Promises {
@@ -49,7 +41,7 @@ impl Checker for Promises {
 
     fn new(replicas: u8) -> Self {
         Self {
-            cast: vec![None; usize::from(replicas)],
+            highest: vec![None; usize::from(replicas)],
             checked: 0,
         }
     }
@@ -60,11 +52,11 @@ impl Checker for Promises {
         }
         match *signal {
             Signal::Boot(node) | Signal::PowerLost(node) => {
-                *of_node(&mut self.cast, node)? = None;
+                *of_node(&mut self.highest, node)? = None;
                 Ok(())
             }
             Signal::Ready(node) => {
-                *of_node(&mut self.cast, node)? = Some(Cast::default());
+                *of_node(&mut self.highest, node)? = Some(BallotWord::NONE);
                 Ok(())
             }
             Signal::Claim(node, Claim::Promise(promise)) => {
@@ -81,7 +73,7 @@ impl Checker for Promises {
                 },
             ) => {
                 let ballot = BallotWord::of(*ballot);
-                self.rises(node, (*slot, ballot, *value))?;
+                self.rises(ghost, node, *slot, ballot)?;
                 self.is_kept(ghost, node, *slot, ballot, *value)
             }
             _ => Ok(()),
@@ -155,27 +147,18 @@ fn tells_of(report: &Report, ballot: BallotWord) -> bool {
 }
 
 impl Promises {
-    /// A vote is durable: no vote of the same boot that came before it is higher, unless it came
-    /// before as well.
-    fn rises(&mut self, node: Node, vote: (u64, BallotWord, u64)) -> Finding {
-        let Some(Cast { highest, votes }) = of_node(&mut self.cast, node)? else {
+    /// A vote is durable: no vote of the same boot that came before it is higher, unless it is written anew.
+    fn rises(&mut self, ghost: &Ghost, node: Node, slot: u64, ballot: BallotWord) -> Finding {
+        let Some(highest) = of_node(&mut self.highest, node)? else {
             return Ok(());
         };
         self.checked += 1;
-        let (slot, ballot, _) = vote;
-        match highest {
-            Some(highest) if ballot < *highest => {
-                if !votes.contains(&vote) {
-                    return Err(format!(
-                        "{node} votes in slot {slot} at {ballot}, after it voted at {highest}"
-                    ));
-                }
-            }
-            _ => {
-                *highest = Some(ballot);
-                votes.push(vote);
-            }
+        if ballot < *highest && !ghost.is_rewritten() {
+            return Err(format!(
+                "{node} votes in slot {slot} at {ballot}, after it voted at {highest}"
+            ));
         }
+        *highest = ballot.max(*highest);
         Ok(())
     }
 
@@ -375,7 +358,9 @@ mod tests {
             court.vote(0, 7, (1, 1), 9).unwrap();
             court.hear(&Signal::Ready(R1)).unwrap();
             court.vote(0, 8, (2, 2), 9).unwrap();
-            court.vote(0, 7, (1, 1), 9).unwrap_err();
+            // What an earlier boot voted may be written anew as well.
+            court.vote(0, 7, (1, 1), 9).unwrap();
+            court.vote(0, 6, (1, 1), 9).unwrap_err();
         }
     }
 }
