@@ -475,6 +475,10 @@ bugs! {
         "wal-fsync-recovery", "liveness", "medium",
         "Segments of starts that came to no end are kept until one does: the disk may be full before that.",
         "past bug of this engine";
+    OverruledVotesPileUp = "overruled-votes-pile-up",
+        "snapshot-truncation-transfer", "liveness", "hard",
+        "Votes that each ballot casts anew stay in the log until something is chosen: the disk may be full before that.",
+        "past bug of this engine";
     AbandonedSnapshotStays = "abandoned-snapshot-stays",
         "snapshot-truncation-transfer", "resource-leak", "medium",
         "The file of a snapshot that failed, or that a newer one replaced, is removed at the next start alone.",

@@ -1,7 +1,7 @@
 //! What a replica wants done after a step: typed, and in the order in which it wants it. The
 //! [`node`](crate::node) turns it into bytes and files.
 
-use crate::ids::{Ballot, ClientAddr, NodeId};
+use crate::ids::{Ballot, ClientAddr, Lsn, NodeId, Slot};
 use crate::io::Halt;
 use crate::message::{Message, Reply};
 use crate::record::Record;
@@ -16,6 +16,15 @@ pub enum To {
     Peers,
 }
 
+/// Records that say once more all that counts of some slots.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Rewritten {
+    /// The first of these slots.
+    pub from: Slot,
+    /// The last of the records. Once it is durable, what was written of the slots before this step is of no use.
+    pub last: Lsn,
+}
+
 /// The effects of a step; the node takes everything out after each step and reuses the vectors.
 #[derive(Clone, Debug, Default)]
 pub struct Effects {
@@ -23,9 +32,11 @@ pub struct Effects {
     pub sends: Vec<(To, Message)>,
     /// Replies that may leave now.
     pub replies: Vec<(ClientAddr, Reply)>,
-    /// Records to append to the log, oldest first; each takes the next [`Lsn`](crate::ids::Lsn),
+    /// Records to append to the log, oldest first; each takes the next [`Lsn`],
     /// from 1 at boot.
     pub records: Vec<Record>,
+    /// What some of these records make up for. Nothing but room on the disk rests on that.
+    pub rewritten: Option<Rewritten>,
     /// Make this promise durable. A later one supersedes an earlier one that is not being written
     /// yet.
     pub promise: Option<Ballot>,

@@ -323,7 +323,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             }
             (Some(Told::Saved(below)), Some(replica)) => replica.on_saved(now.mono, below, fx),
             (Some(Told::Damaged(below)), Some(replica)) => replica.on_damage(below, fx),
-            (Some(Told::Crowded), Some(replica)) => replica.take_snapshot(fx),
+            (Some(Told::Crowded), Some(replica)) => replica.clean(fx),
             (Some(Told::Begun(of, bytes)), Some(replica)) => replica.on_begun(of, bytes),
             (Some(_), None) => {
                 unreachable!(
@@ -373,6 +373,10 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             }
             if !self.effects.sends.is_empty() || !self.effects.replies.is_empty() {
                 self.speak(out);
+            }
+            if let Some((rewritten, store)) = self.effects.rewritten.take().zip(self.store.as_mut())
+            {
+                store.rewrites(rewritten);
             }
             if !self.effects.records.is_empty() {
                 let mut records = std::mem::take(&mut self.effects.records);

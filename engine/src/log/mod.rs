@@ -102,7 +102,8 @@
 //!
 //! # Forgetting
 //! A snapshot names the segment and the group with which the log goes on behind it: the first segment
-//! that has a vote or a value for a later slot. Once it is durable, the segments below that of the
+//! that has a vote or a value for a later slot, unless all of those are in later segments once more
+//! (`replica::rewrite`). Once it is durable, the segments below that of the
 //! older of the two newest snapshots are removed; as long as there is one snapshot, none is. A boot
 //! begins with the newest snapshot that is whole. Where damage leaves fewer than two, another is taken at
 //! once, and what is damaged stays, and says so, until that one is durable. When none is whole, and the log

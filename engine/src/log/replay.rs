@@ -106,7 +106,7 @@ pub(crate) fn begun_anew<'a>(
 pub(crate) struct Extent {
     /// The segment, and the first group in it.
     pub base: Base,
-    /// Behind the highest slot that a vote or a value in it is for.
+    /// Behind the highest slot that a vote or a value in it is for, and that was not rewritten since the boot.
     pub end: Slot,
     /// A start or a failure began it, whatever room there was in the last one.
     pub early: bool,

@@ -9,6 +9,7 @@ use self::open::Open;
 use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
+use crate::effects::Rewritten;
 use crate::ids::{Ballot, Incarnation, Lsn, Slot};
 use crate::io::Halt;
 use crate::log::archive::Archive;
@@ -246,6 +247,13 @@ impl Store {
         if let Phase::Ready(open) = &mut self.phase {
             records.for_each(|record| open.writer.append(record));
             open.writer.pump(disk, probe);
+        }
+    }
+
+    /// The records that are appended next make up for earlier ones; only once recovery is over.
+    pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
+        if let Phase::Ready(open) = &mut self.phase {
+            open.writer.rewrites(rewritten);
         }
     }
 

@@ -17,6 +17,7 @@ use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::contract;
+use crate::effects::Rewritten;
 use crate::ids::{Lsn, Slot};
 use crate::log::archive::Base;
 use crate::log::backoff::Backoff;
@@ -78,6 +79,8 @@ pub(crate) struct Writer {
     /// Another segment was begun early, and there are so many that a snapshot is worth its while, until that was
     /// told.
     pub(crate) crowded: bool,
+    /// What is being rewritten, into this segment and later ones.
+    rewritten: Option<(Rewritten, u64)>,
     queue: VecDeque<Record>,
     /// The last record that left the queue.
     taken: Lsn,
@@ -153,6 +156,7 @@ impl Writer {
             sole: u64::MAX,
             untold: false,
             crowded: false,
+            rewritten: None,
             queue: VecDeque::new(),
             taken: Lsn(0),
             flight: None,
@@ -181,6 +185,23 @@ impl Writer {
     /// Puts a record at the end of the queue. [`pump`](Self::pump) starts writing.
     pub(crate) fn append(&mut self, record: Record) {
         self.queue.push_back(record);
+    }
+
+    /// The records that are appended next make up for what the segments before the present one say of their slots.
+    pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
+        let present = self.extents.last().map(|extent| extent.base.segment);
+        self.rewritten = present.map(|segment| (rewritten, segment));
+    }
+
+    /// All records up to this one are durable: no segment is needed for what they have rewritten.
+    pub(crate) fn let_go(&mut self, durable: Lsn) {
+        let done = self.rewritten.take_if(|(some, _)| some.last <= durable);
+        if let Some((Rewritten { from, .. }, segment)) = done {
+            let extents = self.extents.iter_mut();
+            for extent in extents.take_while(|extent| extent.base.segment < segment) {
+                extent.end = extent.end.min(from);
+            }
+        }
     }
 
     /// Where the log goes on for whoever knows all slots below this one.

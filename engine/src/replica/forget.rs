@@ -36,6 +36,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             || (bytes > 0 && self.snapshots.applied >= bytes);
         if is_due {
             self.snapshots.applied = 0;
+            self.overruled.forget();
         }
         is_due
     }
@@ -67,7 +68,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Takes a snapshot, unless one is to become durable already.
-    pub(crate) fn take_snapshot(&mut self, fx: &mut Effects) {
+    pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
         // One that is durable says that nothing is lost.
         if !self.awaits_snapshot() && self.lost.is_none() {
             self.freeze(fx);

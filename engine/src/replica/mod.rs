@@ -4,8 +4,9 @@
 //! wait for the disk is in the [outbox](crate::outbox). The entry points are here; `phase1` holds
 //! elections, `propose`, `vote` and `commit` what phase 2 is for a leader, for a voter and for who
 //! learns, `heartbeat` what a leader says of itself, `catch_up` what those ask who missed something,
-//! `forget` snapshots, `repair` what follows from a damaged log (`lost`), `serve` what clients ask,
-//! `desk` who of them waits, `admission` who gets a session, and `lemmas` what joins the roles.
+//! `forget` snapshots, `rewrite` how open votes make way for them, `repair` what follows from a damaged log
+//! (`lost`), `serve` what clients ask, `desk` who of them waits, `admission` who gets a session, and `lemmas` what
+//! joins the roles.
 
 mod admission;
 mod catch_up;
@@ -16,10 +17,12 @@ mod forget;
 mod heartbeat;
 mod lemmas;
 mod lost;
+mod overruled;
 mod phase1;
 mod propose;
 mod recover;
 mod repair;
+mod rewrite;
 mod serve;
 mod snapshots;
 #[cfg(test)]
@@ -50,6 +53,7 @@ use crate::time::{Mono, Now, Span, earlier};
 use admission::Admission;
 use desk::{Desk, Reads};
 use lost::Lost;
+use overruled::Overruled;
 use snapshots::Snapshots;
 
 /// A leader whose disk answers nothing for so many of the longest election timeouts hands over, if others go on
@@ -67,7 +71,7 @@ const BACKLOG_BYTES: usize = 1 << 28;
 
 /// One replica of the library, without bytes and files. Its hash is of all that it knows: two with
 /// equal hashes do the same, as far as neither what [`Dice`] draws, nor how long a disk hangs or a session
-/// waits to be used, matters.
+/// waits to be used, nor how much of the log is overruled, matters.
 #[derive(Clone, Hash, Debug)]
 pub struct Replica<M, P> {
     config: Config,
@@ -85,6 +89,7 @@ pub struct Replica<M, P> {
     admission: Admission,
     reads: Reads,
     snapshots: Snapshots,
+    overruled: Overruled,
     /// The state as of a snapshot that is being written down.
     frozen: Option<Frozen<M>>,
     /// The log was damaged: this node is no witness yet.
@@ -146,6 +151,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             admission: Admission::default(),
             reads: Reads::default(),
             snapshots: Snapshots::default(),
+            overruled: Overruled::default(),
             frozen: None,
             lost: None,
             asked_from: Slot(0),
@@ -309,6 +315,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.acknowledge(now.mono, &acks, fx);
         acks.clear();
         self.acks = acks;
+        self.clean_when_due(fx);
     }
 
     /// The promise of this ballot is durable.

@@ -59,6 +59,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     ballot,
                     value,
                 } => {
+                    // A rewrite was cut short. The value has to be learned again, and so to be the latest record,
+                    // before a hint covers the slot.
+                    learned.remove(slot);
+                    // Which of them shared a block nobody knows any more.
+                    if let Some(old) = votes.get(slot) {
+                        self.overruled.add(&old.value);
+                        self.overruled.on_durable(self.config.block_bytes);
+                    }
                     votes.insert(
                         slot,
                         Cast {

@@ -25,37 +25,20 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, Lsn, Slot};
 use crate::outbox::AfterPromise;
 use crate::probe::Probe;
-use crate::record::Record;
 use crate::state_machine::StateMachine;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// The log was damaged. If what is lost was about slots that are chosen, they are all below `chosen`; what is left,
     /// and may not be in the snapshot that ends the repair, goes into the new log.
     pub(super) fn begin_repair(&mut self, chosen: Option<Slot>, fx: &mut Effects) {
-        // In the order in which they were cast.
-        let mut votes: Vec<_> = self.acceptor.votes_from(Slot(0)).collect();
-        votes.sort_by_key(|(_, cast)| cast.ballot);
-        let votes = votes.into_iter().map(|(slot, cast)| Record::Vote {
-            slot,
-            ballot: cast.ballot,
-            value: cast.value.clone(),
-        });
-        let waiting = self.learner.all_ahead();
-        let waiting = waiting.map(|(slot, value)| Record::Learned {
-            slot,
-            value: value.clone(),
-        });
-        let mut rewritten = Lsn(0);
-        for record in votes.chain(waiting) {
-            if self.probe.flip(Bug::OpenVotesGoWithTheLog, true, false) {
-                rewritten = self.outbox.append();
-                fx.records.push(record);
-            }
-        }
+        let is_open =
+            self.acceptor.end().max(self.learner.chosen_end()) > self.learner.chosen_below();
+        let rewrites = self.probe.flip(Bug::OpenVotesGoWithTheLog, is_open, false);
+        let last = rewrites.then(|| self.rewrite(fx)).flatten();
         self.lost = Some(Lost {
             at_most: self.acceptor.promised(),
             bound: chosen.map(|below| (Ballot::ZERO, below)),
-            rewritten,
+            rewritten: last.unwrap_or(Lsn(0)),
         });
         if let Some((below, peer)) = chosen.zip(self.config.peers().next()) {
             self.librarian.hear_of(below, peer);

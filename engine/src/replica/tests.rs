@@ -20,6 +20,7 @@ use crate::time::Wall;
 mod bugs;
 mod lemmas;
 mod repairs;
+mod rewrites;
 mod snapshots;
 
 const BALLOT: Ballot = Ballot {

@@ -124,6 +124,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 }
             }
             Verdict::New => {
+                if let Some(old) = self.acceptor.vote(slot) {
+                    self.overruled.add(&old.value);
+                }
                 let lsn = self.record(
                     Record::Vote {
                         slot,

@@ -396,6 +396,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/storage/forgotten-log.toml"),
     ),
     (
+        "storage/fruitless-elections",
+        include_str!("../../library/storage/fruitless-elections.toml"),
+    ),
+    (
         "storage/full-disk",
         include_str!("../../library/storage/full-disk.toml"),
     ),

@@ -46,7 +46,10 @@ impl Open {
             }
             return Some(match wrote {
                 Wrote::Opened => Told::Durable(Lsn(0)),
-                Wrote::Durable(lsn) => Told::Durable(lsn),
+                Wrote::Durable(lsn) => {
+                    self.writer.let_go(lsn);
+                    Told::Durable(lsn)
+                }
             });
         }
         if let Some(Kept(ballot)) = self.keeper.on_disk(now, op, ended, disk, probe) {
