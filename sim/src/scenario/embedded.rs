@@ -452,6 +452,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/storage/restarts-in-elections.toml"),
     ),
     (
+        "storage/retry-after-a-snapshot",
+        include_str!("../../library/storage/retry-after-a-snapshot.toml"),
+    ),
+    (
         "storage/rot-behind-overruled-votes",
         include_str!("../../library/storage/rot-behind-overruled-votes.toml"),
     ),
