@@ -56,7 +56,7 @@ pub fn begins(node: u8, event: u64) -> Vigil {
     EVENT.store(event, Ordering::Relaxed);
     STEP.store(number << 8 | u64::from(node), Ordering::Relaxed);
     if TELLS.load(Ordering::Relaxed) {
-        eprintln!("{STEP_OF}{}, at #{event}", Node(node));
+        eprintln!("\n{STEP_OF}{}, at #{event}", Node(node));
     }
     Vigil
 }

@@ -1,12 +1,14 @@
-//! A replica whose step has no end costs seconds, and is named. This program is the command for such
-//! an engine when it has words, and the test when it has none.
+//! A replica whose step has no end costs seconds, and is named; and it may print what it likes. This program is
+//! the command for such an engine when it has words, and the test when it has none.
 
+use std::io::Write;
 use std::process::{Command, ExitCode, Stdio};
 
 use synod_sim::prelude::*;
 use synod_sim::subject::abd::Abd;
 
-/// As the engine that is built in, and r2 is caught in its twentieth step.
+/// As the engine that is built in, but each boot prints what is no text and no line, and r2 of three is caught in
+/// its twentieth step.
 struct Endless;
 
 struct Caught {
@@ -16,6 +18,10 @@ struct Caught {
 
 impl Process for Caught {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        if matches!(input, Input::Boot { .. }) {
+            std::io::stdout().write_all(b"\xff").expect("it is heard");
+            std::io::stderr().write_all(b"\xff").expect("it is heard");
+        }
         if let Some(left) = &mut self.steps_left {
             *left = left.saturating_sub(1);
             if *left == 0 {
@@ -51,7 +57,7 @@ impl Subject for Endless {
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Caught {
             inner: Abd.make(setup, node),
-            steps_left: (node == Node(1)).then_some(20),
+            steps_left: (node == Node(1) && setup.replicas == 3).then_some(20),
         })
     }
 
@@ -75,39 +81,33 @@ fn main() -> ExitCode {
     }
     if words.iter().any(|word| word == "--list") {
         println!("an_endless_step_is_named: test");
+        println!("what_is_printed_disturbs_nobody: test");
         return ExitCode::SUCCESS;
     }
     an_endless_step_is_named();
-    println!("test result: ok. 1 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out");
+    what_is_printed_disturbs_nobody();
+    println!("test result: ok. 2 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out");
     ExitCode::SUCCESS
 }
 
-fn an_endless_step_is_named() {
+/// The exit status of a sweep of one seed, and its result.
+fn swept(scenario: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a folder");
     let swept = Command::new(std::env::current_exe().expect("this program"))
-        .args([
-            "sweep",
-            "safety/weather-3",
-            "--seeds",
-            "7..8",
-            "--jobs",
-            "1",
-        ])
-        .args([
-            "--verify-determinism",
-            "0%",
-            "--no-progress",
-            "--format",
-            "jsonl",
-            "-o",
-            "out",
-        ])
+        .args(["sweep", scenario, "--seeds", "7..8", "--jobs", "1"])
+        .args(["--verify-determinism", "0%", "--hang-after", "30s"])
+        .args(["--no-progress", "--format", "jsonl", "-o", "out"])
         .current_dir(folder.path())
         .stdin(Stdio::null())
         .output()
         .expect("it starts");
     let said = String::from_utf8_lossy(&swept.stdout);
-    assert_eq!(swept.status.code(), Some(1), "{said}");
+    (swept.status.code(), said.into_owned())
+}
+
+fn an_endless_step_is_named() {
+    let (status, said) = swept("safety/weather-3");
+    assert_eq!(status, Some(1), "{said}");
     for part in [
         r#""verdict":"lost""#,
         r#""check":"hang""#,
@@ -115,4 +115,9 @@ fn an_endless_step_is_named() {
     ] {
         assert!(said.contains(part), "`{part}` in: {said}");
     }
+}
+
+fn what_is_printed_disturbs_nobody() {
+    let (status, said) = swept("safety/weather-5");
+    assert_eq!(status, Some(0), "{said}");
 }

@@ -1,7 +1,7 @@
 //! A worker as the pool sees it: a process that is handed items, heard, and ended.
 
 use std::collections::VecDeque;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
 use std::process::{ChildStdin, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
@@ -94,7 +94,7 @@ impl Child {
         let (sender, lines) = mpsc::channel();
         let stdout = process.stdout.take().expect("it was asked for");
         std::thread::spawn(move || {
-            for line in BufReader::new(stdout).lines().map_while(Result::ok) {
+            for line in lines_of(stdout) {
                 if sender.send(line).is_err() {
                     return;
                 }
@@ -106,7 +106,7 @@ impl Child {
             process.stderr.take().expect("it was asked for"),
         );
         let listener = std::thread::spawn(move || {
-            for line in BufReader::new(pipe).lines().map_while(Result::ok) {
+            for line in lines_of(pipe) {
                 let mut words = heard.lock().unwrap_or_else(PoisonError::into_inner);
                 if let Some(step) = line.strip_prefix(STEP_OF) {
                     words.step = Some(step.to_owned());
@@ -232,7 +232,7 @@ impl Child {
         let said = words
             .last
             .iter()
-            .filter(|line| !line.trim().is_empty() && !line.starts_with("note:"))
+            .filter(|line| !line.starts_with("note:"))
             .map(|line| without_thread(line))
             .next_back();
         Death {
@@ -243,6 +243,13 @@ impl Child {
             ),
         }
     }
+}
+
+/// The lines that come through a pipe and are not blank. A subject may print bytes that are no text.
+fn lines_of(pipe: impl Read) -> impl Iterator<Item = String> {
+    let lines = BufReader::new(pipe).split(b'\n').map_while(Result::ok);
+    let lines = lines.map(|line| String::from_utf8_lossy(line.trim_ascii_end()).into_owned());
+    lines.filter(|line| !line.is_empty())
 }
 
 /// A line of Rust's about a thread, without the thread's number, which is never the same.

@@ -25,6 +25,6 @@ pub fn limit(bytes: u64) {
 /// Whether this line on standard error is the last word of a process that was refused memory.
 #[must_use]
 pub fn is_refusal(line: &str) -> bool {
-    line.strip_prefix("memory allocation of ")
-        .is_some_and(|rest| rest.ends_with(" bytes failed"))
+    line.split_once("memory allocation of ")
+        .is_some_and(|(_, rest)| rest.ends_with(" bytes failed"))
 }

@@ -153,7 +153,9 @@ fn keep_vigil() {
             (Some(step), Some((before, since))) if step.number == before.number => {
                 if used.saturating_sub(since) >= STEP_MAX {
                     let vigil::Step { node, event, .. } = step;
-                    eprintln!("{ENDLESS}{node} takes a step that has no end: it came to #{event}");
+                    eprintln!(
+                        "\n{ENDLESS}{node} takes a step that has no end: it came to #{event}"
+                    );
                     std::process::exit(70);
                 }
                 Some((before, since))
@@ -168,10 +170,10 @@ fn json<T: serde::Serialize>(value: &T) -> String {
     serde_json::to_string(value).expect("plain data")
 }
 
-/// Says one line. When nobody listens any more there is nothing left to do.
+/// Says one line, which is its own whatever a subject has printed before. When nobody listens any more there is nothing left to do.
 fn say(word: &str, rest: &str) {
     let mut out = std::io::stdout().lock();
-    if writeln!(out, "{word} {rest}")
+    if writeln!(out, "\n{word} {rest}")
         .and_then(|()| out.flush())
         .is_err()
     {
