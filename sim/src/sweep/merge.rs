@@ -49,8 +49,9 @@ pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error
     }
     let mut cost = Cost::default();
     let mut interrupted = false;
-    for path in shards {
+    for (path, info) in shards.iter().zip(&infos) {
         let summary = read_summary(path).map_err(Error::Input)?;
+        is_whole(path, info, summary.as_ref()).map_err(Error::Input)?;
         // A shard without a summary came to a sudden end.
         interrupted |= summary.as_ref().is_none_or(|summary| summary.interrupted);
         if let Some(summary) = &summary {
@@ -61,6 +62,18 @@ pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error
         }
     }
     write(shards, &infos, out, whole, cost, interrupted)
+}
+
+/// Whether all results of a shard can be read, and are as many as its summary has counted.
+fn is_whole(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<(), String> {
+    let lines = results(path, info)?.try_fold(0, |lines, line| line.map(|_| lines + 1))?;
+    match summary {
+        Some(Summary { runs, .. }) if lines < *runs => Err(format!(
+            "{} has the results of {lines} of its {runs} runs: copy it again, or sweep that shard again",
+            path.display()
+        )),
+        _ => Ok(()),
+    }
 }
 
 /// The sweep that these are all the shards of.
@@ -159,10 +172,6 @@ fn write(
             Error::Output(message)
         }
     };
-    // What cannot be read is found before anything is written.
-    for line in lines(shards, infos).map_err(Error::Input)? {
-        line.map_err(Error::Input)?;
-    }
     let lines = lines(shards, infos).map_err(Error::Input)?;
     let mut folder = Folder::create(out, &whole).map_err(failed)?;
     let mut tally = Tally::knowing(&whole.known);
@@ -232,6 +241,24 @@ mod tests {
             cpu_seconds_by_scenario: BTreeMap::new(),
             ..summary
         }
+    }
+
+    #[test]
+    fn a_shard_that_has_lost_results_is_refused() {
+        let place = tempfile::tempdir().expect("a folder");
+        let (shard, out) = (place.path().join("shard"), place.path().join("merged"));
+        run(&shard, None);
+        let results = fs::read_to_string(shard.join("results.jsonl")).expect("reads");
+        let first = results
+            .split_inclusive('\n')
+            .next()
+            .expect("there are some");
+        fs::write(shard.join("results.jsonl"), first).expect("writes");
+        let Err(Error::Input(said)) = merge(&[shard], &out) else {
+            panic!("the failures would be gone");
+        };
+        assert!(said.contains("the results of 1 of its 74 runs"), "{said}");
+        assert!(!out.exists());
     }
 
     #[test]
