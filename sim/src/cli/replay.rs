@@ -22,6 +22,7 @@ use crate::plan::length;
 use crate::sweep::file::put;
 use crate::sweep::folder::{PAGE, REPRO};
 use crate::sweep::job::Report;
+use crate::sweep::lost::OUT_OF_MEMORY;
 use crate::sweep::pool::{Broken, Pool};
 use crate::sweep::settings::{Item, Keep};
 use crate::sweep::source::Origin;
@@ -234,19 +235,33 @@ pub fn replayed(
         until: None,
         halt: &halt,
     };
-    let mut item = Some(Item {
-        number: 0,
-        target,
-        keep,
-    });
-    let mut report = None;
-    let worked = pool.work(&mut place, &mut || item.take(), &mut |done| {
-        report = Some(done);
-        ControlFlow::Break(())
-    });
+    let mut make = |keep| {
+        let (number, target, mut report) = (0, target.clone(), None);
+        let mut item = Some(Item {
+            number,
+            target,
+            keep,
+        });
+        let worked = pool.work(&mut place, &mut || item.take(), &mut |done| {
+            report = Some(done);
+            ControlFlow::Break(())
+        });
+        made(worked, report)
+    };
+    let mut report = make(keep)?;
+    // It may be the story that took the memory, and no replica.
+    if report.line.record.check.as_deref() == Some(OUT_OF_MEMORY) {
+        let untold = make(Keep::Line)?;
+        if untold.line.record.verdict != Verdict::Lost {
+            warn(
+                "the story of this run is too long for a worker's memory: `--in-process` has no limit",
+            );
+            report = untold;
+        }
+    }
     let named = which.named(options);
     Ok(Replayed {
-        report: made(worked, report)?,
+        report,
         again: format!("{} replay {named}", invocation()),
         named,
     })
