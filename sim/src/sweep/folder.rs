@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Demand, FORMAT, Summary};
+use synod_reports::table::count;
 
 use crate::build;
 use crate::check::suite::Suite;
@@ -137,7 +138,7 @@ impl RunInfo {
         let scenarios = match self.settings.scenarios.as_slice() {
             [] => "the mix".to_owned(),
             [one] => one.clone(),
-            _ => format!("{} scenarios", self.scenarios.len() + self.once.len()),
+            _ => count((self.scenarios.len() + self.once.len()) as u64, "scenario"),
         };
         let bug = self
             .settings
