@@ -489,6 +489,8 @@ enum What {
     Quit,
     /// Sends to a replica that there is not.
     Stray,
+    /// Replies to a client that there is not.
+    StrayReply,
     /// Wakes up without end, in a boot that begins then or later: those of audits begin late.
     Spin,
     /// It panics when the run is over and it is dropped.
@@ -527,6 +529,10 @@ impl Process for BrokenProcess {
             }),
             What::Stray => out.push(Output::Send {
                 to: Node(7),
+                bytes: b"anybody there?"[..].into(),
+            }),
+            What::StrayReply => out.push(Output::Reply {
+                to: Client(199),
                 bytes: b"anybody there?"[..].into(),
             }),
             What::Spin | What::Drop => {}
@@ -707,6 +713,12 @@ fn a_message_to_nobody_is_the_subjects_fault() {
     let found = verdict(testing::plan(3), &STRAYS);
     assert_eq!((found.0, &*found.1), ("panic", "port"));
     assert_eq!(found.2, "r1 sends to r8, and there are 3 replicas");
+    static REPLIES: Broken = Broken {
+        after: Span::from_millis(700),
+        what: What::StrayReply,
+    };
+    let found = verdict(testing::plan(3), &REPLIES);
+    assert_eq!(found.2, "r1 replies to c200, and there is no such client");
 }
 
 #[test]

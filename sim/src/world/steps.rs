@@ -329,12 +329,14 @@ impl<O: Observer> World<O> {
                 if self.is_first_ack(who, &bytes) {
                     self.roles.is_heard();
                 }
-                if usize::from(to.0) < self.clients.count() {
-                    let is_first = self.clients.on_sent(&mut self.stage, to.0, &bytes);
-                    self.clients.audit_due |= is_first && self.is_early(&bytes);
-                    let (boot, to) = (self.machines[node].boot, self.stage.client_port(to.0));
-                    self.network.send(&mut self.stage, port, boot, to, bytes);
-                }
+                assert!(
+                    usize::from(to.0) < self.clients.count(),
+                    "{MISUSE}{who} replies to {to}, and there is no such client"
+                );
+                let is_first = self.clients.on_sent(&mut self.stage, to.0, &bytes);
+                self.clients.audit_due |= is_first && self.is_early(&bytes);
+                let (boot, to) = (self.machines[node].boot, self.stage.client_port(to.0));
+                self.network.send(&mut self.stage, port, boot, to, bytes);
                 Then::GoOn
             }
             Output::Disk { op, what } => {
