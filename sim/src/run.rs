@@ -30,6 +30,7 @@ use crate::choices::{Branch, Choices, Seeded, Strategy};
 use crate::panics::caught;
 use crate::plan::Plan;
 use crate::subject::catalog::{self, default_subject};
+use crate::subject::contract::short_of;
 use crate::subject::process::{CLUSTER, Facts, ProbeLevel, Setup, Subject};
 use crate::time::Instant;
 use crate::trace::logged;
@@ -273,10 +274,13 @@ const AMONG_REPLICAS: [&str; 3] = [BeforeDurable::NAME, Convergence::NAME, Propo
 
 impl<J: Judge> Run<J> {
     fn begin(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
-        let plan = Arc::new(match subject.patience() {
+        let setup = spec.setup();
+        let mut plan = match subject.patience() {
             0 | 1 => spec.plan.clone(),
             times => spec.plan.patient(times.into()),
-        });
+        };
+        plan.heal_too(short_of(&subject.quorums(&setup), &plan.heal.core));
+        let plan = Arc::new(plan);
         let (story, page) = match spec.record {
             Recording::Nothing => (false, false),
             Recording::Story => (true, false),
@@ -287,13 +291,8 @@ impl<J: Judge> Run<J> {
         let teller = story.then(|| Teller::new(Some(subject)));
         let spacetime = page.then(|| Spacetime::new(subject, plan.cluster.replicas));
         let recorder = (story || page).then(|| (Recorder::default(), (teller, spacetime)));
-        let mut world = World::new(
-            plan.clone(),
-            subject,
-            spec.setup(),
-            oracle(&plan),
-            (judge, recorder),
-        );
+        let observer = (judge, recorder);
+        let mut world = World::new(plan.clone(), subject, setup, oracle(&plan), observer);
         if spec.checks == Checks::Client {
             world.judge_without_facts();
             world.aim_audits();

@@ -543,6 +543,15 @@ impl Plan {
         plan.end.events = plan.end.events.saturating_mul(times);
         plan
     }
+
+    /// Takes these into the core. They may be victims, so damage is within no budget any more.
+    pub(crate) fn heal_too(&mut self, more: Vec<Node>) {
+        if !more.is_empty() {
+            self.heal.core.extend(more);
+            self.heal.core.sort_unstable();
+            self.budget = DamageBudget::None;
+        }
+    }
 }
 
 /// What must hold beyond the standing checks.

@@ -35,8 +35,8 @@ impl Subject for Declared {
         Synod.dialect()
     }
 
-    fn quorums(&self, replicas: u8) -> Vec<Vec<Node>> {
-        (self.quorums)(replicas)
+    fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
+        (self.quorums)(setup.replicas)
     }
 
     fn patience(&self) -> u32 {
@@ -76,6 +76,30 @@ fn the_quorums_that_are_declared_are_left_alone() {
     });
     assert!(audits[0] > 0);
     assert_eq!(audits, [audits[0], audits[0] / 3, 0]);
+}
+
+#[test]
+fn a_quorum_that_is_declared_is_healed_whatever_the_core() {
+    static ALL: Declared = Declared {
+        slower: 1,
+        patience: 1,
+        quorums: everybody,
+    };
+    static THE_LAST_TWO: Declared = Declared {
+        quorums: |_| vec![vec![Node(1), Node(2)]],
+        ..ALL
+    };
+    let digest = |subject: &'static Declared, core: &[u8]| {
+        let mut plan = testing::plan(3);
+        plan.heal.core = core.iter().copied().map(Node).collect();
+        let record = run_judged(&RunSpec::new(plan), subject, ()).record;
+        assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.message);
+        record.digest
+    };
+    let all = digest(&ALL, &[0, 1, 2]);
+    assert_eq!(digest(&ALL, &[1, 2]), all);
+    assert_eq!(digest(&THE_LAST_TWO, &[0, 1]), all);
+    assert_ne!(digest(&THE_LAST_TWO, &[1, 2]), all, "r1 stays down");
 }
 
 #[test]

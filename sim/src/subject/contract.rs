@@ -86,6 +86,16 @@ pub fn majorities(replicas: u8) -> Vec<Vec<Node>> {
         .collect()
 }
 
+/// The fewest replicas that these lack for one of the quorums to be among them; nobody where there are no quorums.
+pub(crate) fn short_of(quorums: &[Vec<Node>], nodes: &[Node]) -> Vec<Node> {
+    let lacking = |quorum: &Vec<Node>| {
+        let others = quorum.iter().filter(|node| !nodes.contains(node));
+        others.copied().collect::<Vec<_>>()
+    };
+    let fewest = quorums.iter().map(lacking).min_by_key(Vec::len);
+    fewest.unwrap_or_default()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -293,10 +293,11 @@ pub trait Subject: Sync {
         1..=REPLICAS_MAX
     }
 
-    /// The least sets of replicas, of so many, that answer for everything when nobody else is left:
-    /// `last-quorum-audit` leaves each of them alone. None: it has no such sets.
-    fn quorums(&self, replicas: u8) -> Vec<Vec<Node>> {
-        majorities(replicas)
+    /// The least sets of replicas that answer for everything when nobody else is left: `last-quorum-audit`
+    /// leaves each of them alone. A core that has none of them in it is made larger until it has, and damage
+    /// then excuses a stall. None: it has no such sets, and the core is the scenario's.
+    fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
+        majorities(setup.replicas)
     }
 
     /// How many times as long as usual it may need for what has a bound in time: the first answer

@@ -197,7 +197,7 @@ impl<O: Observer> World<O> {
     /// The quorums that are left alone, by the subject's word.
     #[must_use]
     pub fn quorums(&self) -> Vec<Vec<Node>> {
-        self.subject.quorums(self.plan.cluster.replicas)
+        self.subject.quorums(&self.setup)
     }
 
     /// How many times as long as usual things may take, by the subject's word.
