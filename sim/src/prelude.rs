@@ -18,6 +18,7 @@ pub use crate::subject::kit::machine::{Machine, Proposal};
 pub use crate::subject::kit::memory_log::MemoryLog;
 pub use crate::subject::kit::served::Served;
 pub use crate::subject::kit::service::{ReplicatedLog, Service, Start};
+pub use crate::subject::kit::voters::VOTERS;
 pub use crate::subject::process::{
     Answer, Card, Claim, Description, Dialect, Facts, Input, MediaReader, Now, Output, Process,
     Reader, Refusal, Session, Setup, Subject,

@@ -4,6 +4,7 @@
 //! - [`service`]: a whole replica around such a crate, of which the adapter writes the engine's side, and
 //!   [`served`], the subject; [`host`] is what the engine hands things to, and [`bugs`] what can be
 //!   planted there;
+//! - [`voters`]: an operator who changes its configuration;
 //! - [`machine`]: its replicated state: the store, and what was answered;
 //! - [`memory_log`]: the log that such a crate reads, and what of it the disk does not have yet;
 //! - [`dialect`]: what clients say and hear, where the engine has no client protocol of its own, and
@@ -28,3 +29,4 @@ pub mod machine;
 pub mod memory_log;
 pub mod served;
 pub mod service;
+pub mod voters;

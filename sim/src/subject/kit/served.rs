@@ -8,13 +8,14 @@ use synod_port::files::FileName;
 
 use crate::ids::Node;
 use crate::scenario::own::OwnSetting;
-use crate::subject::contract::{Clocks, Links};
+use crate::subject::contract::{Clocks, Links, majorities};
 use crate::subject::kit::bugs::BUGS;
 use crate::subject::kit::cell;
 use crate::subject::kit::dialect::Plain;
 use crate::subject::kit::frame::unsealed;
 use crate::subject::kit::host::label_of;
 use crate::subject::kit::service::{ReplicatedLog, Service};
+use crate::subject::kit::voters;
 use crate::subject::process::{
     Card, Claim, Description, Dialect, Facts, Process, Reader, Setup, Subject,
 };
@@ -76,6 +77,13 @@ impl<L: ReplicatedLog> Subject for Served<L> {
 
     fn replicas(&self) -> RangeInclusive<u8> {
         L::REPLICAS
+    }
+
+    fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
+        if voters::change(setup) {
+            return vec![(0..setup.replicas).map(Node).collect()];
+        }
+        majorities(setup.replicas)
     }
 
     fn campaigns_when_asked(&self) -> bool {

@@ -18,6 +18,7 @@ use crate::subject::kit::dialect::{Request, reply, request};
 use crate::subject::kit::frame::{sealed, unsealed};
 use crate::subject::kit::host::{Host, Leaves, Read, label_of};
 use crate::subject::kit::machine::Proposal;
+use crate::subject::kit::voters;
 use crate::subject::process::{Answer, Card, Input, Now, Output, Process, Refusal, Setup};
 use crate::trace::event::Fact;
 
@@ -82,6 +83,10 @@ pub trait ReplicatedLog: Sized + 'static {
     /// An operator wants this replica to lead.
     fn on_campaign(&mut self) {}
 
+    /// An operator wants these replicas to vote, and the others to learn: see [`voters`]. It is dropped where
+    /// that cannot be done now.
+    fn on_voters(&mut self, _voters: &[Node]) {}
+
     /// A command that a client waits for.
     ///
     /// # Errors
@@ -130,13 +135,22 @@ impl Start {
     /// An election timeout, in ticks: in one boot the same for the same number.
     #[must_use]
     pub fn timeout(&self, number: u64) -> u64 {
-        // A checksum is as good as dice: of two replicas that tied once, the next draws are unlike.
-        let drawn = sealed([&self.entropy[..], &number.to_le_bytes()].concat());
-        let dice = drawn
-            .last_chunk()
-            .map_or(0, |dice| u64::from_le_bytes(*dice));
         let (shortest, end) = self.timeouts;
-        shortest + dice % (end - shortest)
+        shortest + self.dice(number) % (end - shortest)
+    }
+
+    /// A checksum is as good as dice: of two replicas that tied once, the next draws are unlike.
+    fn dice(&self, number: u64) -> u64 {
+        let drawn = sealed([&self.entropy[..], &number.to_le_bytes()].concat());
+        drawn
+            .last_chunk()
+            .map_or(0, |dice| u64::from_le_bytes(*dice))
+    }
+
+    /// Whom an operator wants for voters at the tick of this time, if anybody.
+    fn voters(&self, now: u64) -> Option<Vec<Node>> {
+        let dice = voters::change(&self.setup).then(|| self.dice(now))?;
+        voters::asked(dice, self.timeouts.1, self.setup.replicas)
     }
 }
 
@@ -331,6 +345,9 @@ impl<L: ReplicatedLog> Process for Service<L> {
             (Input::Campaign, Some(log)) => log.on_campaign(),
             (Input::Deadline, Some(log)) if now.mono >= self.next_tick => {
                 log.tick(&mut self.host);
+                if let Some(voters) = self.start.voters(now.mono) {
+                    log.on_voters(&voters);
+                }
                 self.next_tick = now.mono + self.tick;
             }
             _ => {}
