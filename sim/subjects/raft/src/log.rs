@@ -4,12 +4,13 @@
 //! number, and what is stored covers all up to the latest when that begins.
 
 use protobuf::Message as _;
-use raft::eraftpb::{ConfState, Message, MessageType};
+use raft::eraftpb::ConfChangeType::{AddLearnerNode, AddNode};
+use raft::eraftpb::{ConfChangeV2, ConfState, EntryType, Message, MessageType};
 use raft::{Config, RawNode, ReadOnlyOption, SnapshotStatus, StateRole};
 use synod_sim::prelude::*;
 
-use crate::bugs::{LEASE_READS, TICKS_WHILE_SAVING};
-use crate::store::Store;
+use crate::bugs::*;
+use crate::store::{Store, parsed};
 
 const IDS: Ids = Ids { apart: 10 };
 
@@ -45,7 +46,14 @@ impl Raft {
     fn on_ready(&mut self, host: &mut Host) {
         let mut ready = self.raft.ready();
         self.latest = ready.number();
-        self.send(ready.take_messages(), Leaves::AtOnce, host);
+        // Who votes alone leads before its term is stored (reports/findings/raft-sole-voter.md).
+        let waits = self.raft.raft.prs().is_singleton() && !host.plants(&SOLE_VOTER_SENDS_AT_ONCE);
+        let leaves = if waits {
+            Leaves::WhenStored
+        } else {
+            Leaves::AtOnce
+        };
+        self.send(ready.take_messages(), leaves, host);
         if !ready.snapshot().is_empty() {
             let snapshot = ready.snapshot();
             let machine = Machine::read(&snapshot.data).expect("its message was intact");
@@ -62,10 +70,24 @@ impl Raft {
         for entry in ready.take_committed_entries() {
             assert!(entry.index == host.applied() + 1, "not the next entry");
             host.apply(&entry.data, Leaves::AtOnce);
+            if entry.entry_type == EntryType::EntryConfChangeV2 {
+                let change: ConfChangeV2 = parsed(&entry.data);
+                let voters = self.raft.apply_conf_change(&change).expect("it is valid");
+                host.note(format!("{voters:?}"));
+                if !host.plants(&FIRST_VOTERS_AGAIN) {
+                    self.raft.mut_store().voters = voters;
+                }
+            }
         }
         let store = self.raft.mut_store();
         store.compact(host.applied(), host.machine());
         self.raft.advance_append_async(ready);
+        // It would take the only voter for itself (reports/findings/raft-demoted-leader-reads.md).
+        let raft = &mut self.raft.raft;
+        let is_demoted = raft.state == StateRole::Leader && !raft.promotable();
+        if is_demoted && raft.prs().is_singleton() && !host.plants(&DEMOTED_LEADER_READS) {
+            raft.become_follower(raft.term, 0);
+        }
     }
 
     fn send(&mut self, messages: Vec<Message>, leaves: Leaves, host: &mut Host) {
@@ -92,7 +114,8 @@ impl Raft {
 impl ReplicatedLog for Raft {
     const NAME: &'static str = "raft";
     const KINDS: &'static [&'static str] = &KINDS;
-    const BUGS: &'static [Card] = &[LEASE_READS, TICKS_WHILE_SAVING];
+    const BUGS: &'static [Card] = &BUGS;
+    const SETTINGS: &'static [OwnSetting] = &[VOTERS];
     const CAMPAIGNS_WHEN_ASKED: bool = true;
 
     fn start(start: &Start, stored: &[u8], host: &mut Host) -> Self {
@@ -160,6 +183,21 @@ impl ReplicatedLog for Raft {
     fn on_campaign(&mut self) {
         let me = self.raft.raft.id;
         self.raft.transfer_leader(me);
+    }
+
+    /// One difference is a simple change; more go through a joint configuration, which raft leaves by itself.
+    fn on_voters(&mut self, voters: &[Node]) {
+        let mut change = ConfChangeV2::default();
+        for id in IDS.all(&self.start.setup) {
+            let votes = voters.iter().any(|voter| IDS.of(*voter) == id);
+            if votes != self.raft.raft.prs().conf().voters().contains(id) {
+                let one = change.changes.push_default();
+                (one.node_id, one.change_type) = (id, if votes { AddNode } else { AddLearnerNode });
+            }
+        }
+        if self.elsewhere().is_none() {
+            let _ = self.raft.propose_conf_change(Vec::new(), change);
+        }
     }
 
     /// Never forwarded: a datagram may come twice.

@@ -20,6 +20,8 @@ mod tests {
     use synod_sim::prelude::Served;
 
     const RAFT: Served<Raft> = Served::SUBJECT;
+    const SOLE_VOTER: &str = "regressions/sole-voter.toml";
+    const DEMOTED_LEADER: &str = "regressions/demoted-leader.toml";
 
     synod_sim::test!(healthy, "smoke/healthy-5", seeds = 0..5, subject = &RAFT);
     synod_sim::test!(weather, "safety/weather-3", seeds = 0..20, subject = &RAFT);
@@ -72,6 +74,31 @@ mod tests {
         with(TICKS_WHILE_SAVING.name, scenario, 0..20);
     }
 
+    #[test]
+    #[should_panic(expected = "can't leave a non-joint config")]
+    fn first_voters_again_is_found() {
+        with(FIRST_VOTERS_AGAIN.name, SOLE_VOTER, 0..5);
+    }
+
+    #[test]
+    #[should_panic(expected = ": safety `")]
+    fn sole_voter_sends_at_once_is_found() {
+        with(SOLE_VOTER_SENDS_AT_ONCE.name, SOLE_VOTER, 0..40);
+    }
+
+    #[test]
+    #[should_panic(expected = ": safety `log-order`")]
+    fn demoted_leader_reads_is_found() {
+        with(DEMOTED_LEADER_READS.name, DEMOTED_LEADER, 0..5);
+    }
+
+    synod_sim::test!(sole_voter, SOLE_VOTER, seeds = 0..40, subject = &RAFT);
+    synod_sim::test!(
+        demoted_leader,
+        DEMOTED_LEADER,
+        seeds = 0..5,
+        subject = &RAFT
+    );
     synod_sim::test!(
         no_ticks_while_saving,
         "regressions/campaign-during-snapshot.toml",

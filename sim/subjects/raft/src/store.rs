@@ -10,8 +10,8 @@ const KEPT: u64 = 8;
 const EXCESS: u64 = 24;
 
 pub struct Store {
-    /// The members. They do not change.
-    voters: ConfState,
+    /// The configuration that the log makes, as far as it is applied.
+    pub voters: ConfState,
     hard: HardState,
     /// The first one is there for its term alone.
     pub log: MemoryLog<Entry>,
@@ -23,7 +23,8 @@ impl Store {
         if log.end() == 0 {
             log.put(0, [Entry::default()]);
         }
-        let hard = parsed(&hard);
+        let (hard, snapshot) = (parsed(&hard), parsed::<Snapshot>(log.snapshot()));
+        let voters = (snapshot.get_metadata().conf_state.clone()).unwrap_or(voters);
         Self { voters, hard, log }
     }
 
@@ -42,6 +43,7 @@ impl Store {
             let metadata = ready.snapshot().get_metadata();
             let mut entry = Entry::default();
             (entry.index, entry.term) = (metadata.index, metadata.term);
+            self.voters = metadata.get_conf_state().clone();
             self.log.drop_below(entry.index);
             self.log.put(entry.index, [entry]);
             self.log.set_snapshot(packed(ready.snapshot()));
@@ -77,7 +79,7 @@ fn packed(message: &impl protobuf::Message) -> Vec<u8> {
     message.write_to_bytes().expect("memory takes all")
 }
 
-fn parsed<M: protobuf::Message>(bytes: &[u8]) -> M {
+pub fn parsed<M: protobuf::Message>(bytes: &[u8]) -> M {
     M::parse_from_bytes(bytes).expect("it was written here, and is intact")
 }
 
