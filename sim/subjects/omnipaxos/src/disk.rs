@@ -45,6 +45,14 @@ impl<const S: bool> Shared<S> {
         log.take(whole, &facts, |command| command.0.clone())
     }
 
+    pub fn is_new(&self) -> bool {
+        self.0.borrow().log.is_new()
+    }
+
+    pub fn touch(&self) {
+        self.0.borrow_mut().log.touch();
+    }
+
     fn get<T>(&self, what: impl FnOnce(&Disk<S>) -> T) -> StorageResult<T> {
         Ok(what(&self.0.borrow()))
     }
@@ -88,7 +96,10 @@ impl<const S: bool> Storage<Command<S>> for Shared<S> {
     }
 
     fn append_on_prefix(&mut self, from: usize, entries: Vec<Command<S>>) -> StorageResult<()> {
-        self.put(Some(from), entries)
+        // The crate may count its stop sign, and its own storages let that pass
+        // (reports/findings/omnipaxos-stop-sign-counted-twice.md).
+        let is_behind_stop = self.get_stopsign()?.is_some() && from > self.get_log_len()?;
+        self.put((!is_behind_stop).then_some(from), entries)
     }
 
     fn set_promise(&mut self, ballot: Ballot) -> StorageResult<()> {

@@ -10,11 +10,12 @@ use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::storage::{Entry, Snapshot};
 use omnipaxos::util::LogEntry;
-use omnipaxos::{ClusterConfig, OmniPaxos, OmniPaxosConfig, ServerConfig};
+use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use serde::{Deserialize, Serialize};
 use synod_sim::prelude::*;
 
 use crate::disk::Shared;
+use crate::succession::Succession;
 
 /// An entry of the log: a client's command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -73,6 +74,12 @@ const SNAPSHOTS: OwnSetting = OwnSetting {
     doc: "Whether the engine compacts its log into snapshots.",
 };
 
+const CONFIGURATIONS: OwnSetting = OwnSetting {
+    name: "configurations",
+    values: &["one", "many"],
+    doc: "Whether one configuration follows the other, by stop signs; then there are no snapshots.",
+};
+
 const PIDS: Ids = Ids { apart: 3 };
 
 /// What the library of scenarios knows by a name of its own has that one.
@@ -101,9 +108,44 @@ fn label<const S: bool>(message: &Message<Command<S>>) -> Label {
 }
 
 pub struct Log<const S: bool> {
-    pid: u64,
-    disk: Shared<S>,
-    engine: OmniPaxos<Command<S>, Shared<S>>,
+    /// Its configuration, and the index of its first entry among those of all.
+    id: u32,
+    first: u64,
+    pub disk: Shared<S>,
+    pub engine: OmniPaxos<Command<S>, Shared<S>>,
+}
+
+impl<const S: bool> Log<S> {
+    pub fn cluster(start: &Start, id: u32) -> ClusterConfig {
+        ClusterConfig {
+            configuration_id: id,
+            nodes: PIDS.all(&start.setup).collect(),
+            flexible_quorum: None,
+        }
+    }
+
+    pub fn of(start: &Start, id: u32, first: u64, stored: &[u8]) -> Self {
+        let knobs = &start.setup.knobs;
+        let batched = knobs.batch_delay.0 > 0;
+        let server = ServerConfig {
+            pid: PIDS.of(start.node),
+            election_tick_timeout: start.timeout(0),
+            // Links lose nothing, and a promise that is doubled costs a prepare phase.
+            resend_message_tick_timeout: start.timeouts.1 * 2,
+            flush_batch_tick_timeout: (knobs.batch_delay.0 / knobs.heartbeat.0).max(1),
+            batch_size: if batched { knobs.batch as usize } else { 1 },
+            ..ServerConfig::default()
+        };
+        let disk = Shared::read(stored);
+        let engine = Self::cluster(start, id).build_for_server(server, disk.clone());
+        let engine = engine.expect("it is valid");
+        Self {
+            id,
+            first,
+            disk,
+            engine,
+        }
+    }
 }
 
 impl<const S: bool> ReplicatedLog for Log<S> {
@@ -119,37 +161,18 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     const REPLICAS: std::ops::RangeInclusive<u8> = 2..=9;
     /// A tick is its heartbeat.
     const TICKS: u64 = 1;
-    const SETTINGS: &'static [OwnSetting] = &[SNAPSHOTS];
+    const SETTINGS: &'static [OwnSetting] = &[SNAPSHOTS, CONFIGURATIONS];
 
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
-        match setup.own(SNAPSHOTS.name) {
-            Some("off") => Box::new(Service::<Log<false>>::new(setup, node)),
+        match (setup.own(CONFIGURATIONS.name), setup.own(SNAPSHOTS.name)) {
+            (Some("many"), _) => Box::new(Service::<Succession>::new(setup, node)),
+            (_, Some("off")) => Box::new(Service::<Log<false>>::new(setup, node)),
             _ => Box::new(Service::<Log<true>>::new(setup, node)),
         }
     }
 
     fn start(start: &Start, stored: &[u8], _: &mut Host) -> Self {
-        let (knobs, pid) = (&start.setup.knobs, PIDS.of(start.node));
-        let batched = knobs.batch_delay.0 > 0;
-        let config = OmniPaxosConfig {
-            cluster_config: ClusterConfig {
-                configuration_id: 1,
-                nodes: PIDS.all(&start.setup).collect(),
-                flexible_quorum: None,
-            },
-            server_config: ServerConfig {
-                pid,
-                election_tick_timeout: start.timeout(0),
-                // Links lose nothing, and a promise that is doubled costs a prepare phase.
-                resend_message_tick_timeout: start.timeouts.1 * 2,
-                flush_batch_tick_timeout: (knobs.batch_delay.0 / knobs.heartbeat.0).max(1),
-                batch_size: if batched { knobs.batch as usize } else { 1 },
-                ..ServerConfig::default()
-            },
-        };
-        let disk = Shared::read(stored);
-        let engine = config.build(disk.clone()).expect("it is valid");
-        Self { pid, disk, engine }
+        Self::of(start, 1, 0, stored)
     }
 
     fn tick(&mut self, _: &mut Host) {
@@ -157,7 +180,9 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     }
 
     fn on_message(&mut self, _: Node, bytes: &[u8]) {
-        if let Ok(message) = bincode::deserialize::<Message<Command<S>>>(bytes) {
+        if let Some(bytes) = bytes.strip_prefix(&self.id.to_le_bytes())
+            && let Ok(message) = bincode::deserialize(bytes)
+        {
             self.engine.handle_incoming(message);
         }
     }
@@ -166,27 +191,28 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         self.engine.reconnected(PIDS.of(peer));
     }
 
-    /// Where it does not lead, the engine passes the entry on.
+    /// Where it does not lead, the engine passes the entry on. It takes none behind a stop sign.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
         let taken = self.engine.append(Command(command));
-        taken.expect("there is no other configuration");
-        Ok(())
+        taken.map_err(|_| Refusal::Retry(None))
     }
 
     fn settle(&mut self, host: &mut Host) {
         let engine = &mut self.engine;
-        let applied = usize::try_from(host.applied()).expect("it is an index of the log");
+        let applied =
+            usize::try_from(host.applied() - self.first).expect("it is an index of the log");
         for entry in engine.read_decided_suffix(applied).unwrap_or_default() {
             match entry {
                 LogEntry::Decided(command) => host.apply(&command.0, Leaves::WhenStored),
                 LogEntry::Snapshotted(image) => {
                     host.restore(image.trimmed_idx as u64, image.snapshot.machine());
                 }
+                LogEntry::StopSign(_, true) => host.apply(b"stop", Leaves::WhenStored),
                 other => panic!("the engine says of what is decided: {other:?}"),
             }
         }
         let length = engine.get_decided_idx() - engine.get_compacted_idx();
-        let leads = engine.get_current_leader() == Some((self.pid, true));
+        let leads = engine.get_current_leader() == Some((engine.get_pid(), true));
         if S && (length >= ALL_SNAPSHOT || leads && length >= LEADER_SNAPSHOTS) {
             let compacted = engine.snapshot(None, !leads);
             compacted.expect("what is decided can be snapshotted");
@@ -195,7 +221,7 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         engine.take_outgoing_messages(&mut messages);
         for message in messages {
             let to = PIDS.node(message.get_receiver()).expect("a replica's id");
-            let bytes = bincode::serialize(&message).expect("all of it can be written");
+            let bytes = bincode::serialize(&(self.id, &message)).expect("all of it can be written");
             host.send(to, label(&message), &bytes, Leaves::WhenStored);
         }
     }

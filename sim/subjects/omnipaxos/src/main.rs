@@ -2,6 +2,7 @@
 
 mod disk;
 mod log;
+mod succession;
 #[cfg(test)]
 mod tests;
 

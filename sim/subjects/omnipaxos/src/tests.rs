@@ -164,6 +164,27 @@ fn a_delta_is_merged_into_less_than_what_was_decided() {
     assert_eq!(machine.get(b"k").map(|text| &text[..]), Some(&[3, 4][..]));
 }
 
+/// `reports/findings/omnipaxos-stop-sign-counted-twice.md`.
+#[test]
+fn a_stop_sign_is_gone_after_a_reconnection() {
+    let mut cluster = Cluster::new(1);
+    let leader = cluster.leader();
+    let follower = leader % 3 + 1;
+    let next = ClusterConfig {
+        configuration_id: 2,
+        nodes: vec![1, 2, 3],
+        flexible_quorum: None,
+    };
+    assert!(cluster.at(leader).reconfigure(next, None).is_ok());
+    cluster.deliver(None, false);
+    assert!(cluster.at(follower).is_reconfigured().is_some());
+    cluster.at(follower).reconnected(leader);
+    cluster.deliver(None, false);
+    // It should be 1, and the stop sign.
+    assert_eq!(cluster.at(follower).get_accepted_idx(), 2);
+    assert_eq!(cluster.at(follower).is_reconfigured(), None);
+}
+
 /// `reports/findings/omnipaxos-trim-ids.md`.
 #[test]
 fn nothing_is_ever_trimmed_when_ids_do_not_begin_at_1() {
