@@ -2,6 +2,7 @@
 //! can go on.
 
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -112,7 +113,7 @@ impl ReplicatedLog for Log {
     const KINDS: &'static [&'static str] = &[
         "prepare", "accept", "heartbeat", "catch-up-reply", "promise", "accepted", "snapshot-taken",
     ];
-    const SETTINGS: &'static [OwnSetting] = &[COMMITTED, SNAPSHOTS, INSTALLATION];
+    const SETTINGS: &'static [OwnSetting] = &[COMMITTED, SNAPSHOTS, INSTALLATION, VOTERS];
 
     fn format(setup: &Setup) -> Vec<u8> {
         Store::format(IDS.all(setup).collect())
@@ -180,6 +181,13 @@ impl ReplicatedLog for Log {
                 });
             }
         }
+    }
+
+    /// Through a joint configuration; who votes no more stays as a learner.
+    fn on_voters(&mut self, voters: &[Node]) {
+        let ids: BTreeSet<u64> = voters.iter().map(|voter| IDS.of(*voter)).collect();
+        let raft = self.raft.clone();
+        self.spawn(async move { drop(raft.change_membership(ids, true).await) });
     }
 
     /// The client is told what `client_write` returns, and nothing when that fails.
