@@ -170,7 +170,8 @@ fn json<T: serde::Serialize>(value: &T) -> String {
     serde_json::to_string(value).expect("plain data")
 }
 
-/// Says one line, which is its own whatever a subject has printed before. When nobody listens any more there is nothing left to do.
+/// Says one line, which is its own whatever a subject has printed before. When nobody listens any more there is
+/// nothing left to do.
 fn say(word: &str, rest: &str) {
     let mut out = std::io::stdout().lock();
     if writeln!(out, "\n{word} {rest}")
