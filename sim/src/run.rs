@@ -395,7 +395,12 @@ impl<J: Judge> Run<J> {
         record.unmatched = self.unmatched();
         record.faults = frozen.faults;
         record.milestones = frozen.milestones;
-        record.bug = spec.bug.as_ref().map(|_| frozen.bug);
+        // A failure may come after what counts was counted, and the bug's part in it as well.
+        let bug = match record.verdict {
+            Verdict::Pass => frozen.bug,
+            _ => self.world.bug(),
+        };
+        record.bug = spec.bug.as_ref().map(|_| bug);
         let recorded = self.world.observer_mut().1.take();
         let (recorder, (teller, spacetime)) =
             recorded.map_or((None, (None, None)), |(one, two)| (Some(one), two));

@@ -8,12 +8,15 @@ use synod_port::files::FileName;
 
 use super::*;
 use crate::check::roster::Violation;
+use crate::glossary::names;
 use crate::history::operation::{Action, Call, Return, Text};
 use crate::ids::{Client, FaultNumber, Node};
+use crate::plan::draw::draw;
 use crate::plan::{Expectation, Expected, Healing, Mix, Step as PlanStep, Verb, When};
 use crate::scenario::fault::{
     Boundary, Cut, DamageBudget, Fault, Outside, Partition, Side, Spots, Who,
 };
+use crate::scenario::library::Library;
 use crate::subject::ping::Ping;
 use crate::subject::primary_copy::PrimaryCopy;
 use crate::subject::process::{Dialect, Input, Now, Output, Process};
@@ -702,6 +705,20 @@ fn a_process_that_stops_the_clock_is_a_stall() {
     assert_eq!(record.verdict, Verdict::Inconclusive);
     let said = record.message.unwrap_or_default();
     assert!(said.contains("r1 asks to be woken"), "{said}");
+}
+
+#[test]
+fn what_a_bug_does_after_the_last_read_counts_if_the_run_fails_by_it() {
+    let library = Library::open(None, &names()).expect("it is built in");
+    let scenario = library.get("liveness/many-elections").expect("it is there");
+    // In this seed the second snapshot is durable while the core catches up.
+    let spec = RunSpec {
+        bug: Some("log-cut-behind-newest".to_owned()),
+        ..spec(draw(&scenario, 97_200_077))
+    };
+    let record = run(&spec).record;
+    let (_, triggered) = record.bug.expect("one is planted");
+    assert!(triggered > 0 || record.verdict == Verdict::Pass);
 }
 
 #[test]
