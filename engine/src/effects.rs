@@ -35,7 +35,7 @@ pub struct Effects {
     /// Records to append to the log, oldest first; each takes the next [`Lsn`],
     /// from 1 at boot.
     pub records: Vec<Record>,
-    /// What some of these records make up for. Nothing but room on the disk rests on that.
+    /// What some of these records make up for. Who ignores it loses nothing but room on the disk.
     pub rewritten: Option<Rewritten>,
     /// Make this promise durable. A later one supersedes an earlier one that is not being written
     /// yet.

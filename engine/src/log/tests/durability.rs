@@ -5,12 +5,14 @@ use synod_port::files::{DiskOp, FileName};
 
 use crate::bugs::Bug;
 use crate::config::{Config, SECTOR};
-use crate::ids::{Incarnation, Slot};
+use crate::effects::Rewritten;
+use crate::ids::{Incarnation, Lsn, Slot};
 use crate::io::Halt;
 use crate::log::fake_disk::FakeDisk;
 use crate::log::store;
 use crate::log::tests::host::{
     Host, boot, boot_as, config, lives, on_blocks, run, segments, segments_of_short_lives,
+    some_snapshot,
 };
 use crate::probe::Full;
 use crate::record::Record;
@@ -26,6 +28,35 @@ fn incarnations_are_counted_from_one() {
             ..Recovered::default()
         }
     );
+}
+
+#[test]
+fn open_votes_go_once_all_that_rewrites_them_is_durable() {
+    let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
+    host.settle();
+    // One more vote, and the two snapshots that it takes for anything to go. Nothing is chosen.
+    let has_the_first_after_a_vote = |host: &mut Host<()>| {
+        host.append(2000);
+        host.settle();
+        for _ in 0..2 {
+            host.with(|store, disk, probe| {
+                store.save(some_snapshot(Slot(0)), disk, probe);
+                None
+            });
+            host.settle();
+        }
+        let files = host.disk.image();
+        files
+            .iter()
+            .any(|(name, _)| name.as_str() == "log-00000001")
+    };
+    for _ in 0..6 {
+        assert!(has_the_first_after_a_vote(&mut host));
+    }
+    let (from, last) = (Slot(0), Lsn(host.acked + 2));
+    host.store.rewrites(Rewritten { from, last });
+    assert!(has_the_first_after_a_vote(&mut host), "one is missing");
+    assert!(!has_the_first_after_a_vote(&mut host));
 }
 
 #[test]

@@ -307,7 +307,7 @@ const fn slot_of(record: &Record) -> Slot {
 }
 
 /// A snapshot of these slots, which is longer the more there are.
-fn some_snapshot(below: Slot) -> Snapshot {
+pub(super) fn some_snapshot(below: Slot) -> Snapshot {
     let state = (0..below.0 * 100 + 1).map(|at| (at ^ below.0) as u8);
     Snapshot::new(below, state.collect())
 }
