@@ -718,7 +718,8 @@ fn what_a_bug_does_after_the_last_read_counts_if_the_run_fails_by_it() {
     };
     let record = run(&spec).record;
     let (_, triggered) = record.bug.expect("one is planted");
-    assert!(triggered > 0 || record.verdict == Verdict::Pass);
+    assert_eq!(record.verdict, Verdict::Safety);
+    assert!(triggered > 0);
 }
 
 #[test]
