@@ -23,6 +23,7 @@ impl<O: Observer> World<O> {
                         self.stage.reached(Milestone::RecoveredWithLog);
                     }
                     self.applied[node] = *chosen_below;
+                    self.voted[node].comes_back(*chosen_below);
                 }
                 _ if self.blind => {}
                 Fact::FellBack => self.stage.reached(Milestone::FellBack),
@@ -33,13 +34,18 @@ impl<O: Observer> World<O> {
                         self.complains(who, &format!("it takes {file} for damaged"), true);
                     }
                 }
-                Fact::Repairs { .. } => {
+                Fact::Voted { slot, .. } => self.voted[node].insert(*slot),
+                Fact::Repairs { is_chosen } => {
+                    self.voted[node].repairs(*is_chosen);
                     self.machines[node].repairs = true;
                     self.distrusts(who, "its log is damaged", true);
                 }
-                Fact::Repaired { .. } => {
+                Fact::Repaired { below, .. } => {
                     self.machines[node].repairs = false;
                     self.stage.reached(Milestone::Repaired);
+                    if self.voted[node].lost_one_below(*below) {
+                        self.stage.reached(Milestone::LostVoteRepaired);
+                    }
                 }
                 Fact::Campaigned(_) => self.campaigns += 1,
                 Fact::Chosen { slot, .. } => self.chosen = self.chosen.max(slot + 1),
@@ -53,6 +59,9 @@ impl<O: Observer> World<O> {
                     // Who does not tell what it came back with may have gone on from its own.
                     if Milestone::SnapshotInstalled.can_show(self.subject) {
                         self.stage.reached(Milestone::SnapshotInstalled);
+                        if self.voted[node].end() > *below {
+                            self.stage.reached(Milestone::InstalledBeforeVotes);
+                        }
                     }
                 }
                 _ => {}
@@ -88,5 +97,56 @@ mod tests {
             lacks.len() == 1 && lacks[0].starts_with("r2 has applied"),
             "{lacks:?}"
         );
+    }
+
+    /// How often a replica comes by a milestone that votes in slot 1000, and then says this.
+    fn reached(milestone: Milestone, facts: &[Fact]) -> u64 {
+        let mut world = testing::world(testing::plan(3), ());
+        let (slot, ballot, value) = (1000, (1, 0), 1);
+        world.facts.push(Fact::Voted {
+            slot,
+            ballot,
+            value,
+        });
+        world.facts.extend_from_slice(facts);
+        world.tell_facts(0);
+        world.milestones(milestone)
+    }
+
+    const fn recovered(chosen_below: u64) -> Fact {
+        Fact::Recovered {
+            promised: (1, 0),
+            chosen_below,
+            torn: false,
+        }
+    }
+
+    #[test]
+    fn votes_are_behind_a_snapshot_that_does_not_cover_them() {
+        let installed = |below| Fact::Installed { below, state: 1 };
+        let behind = |facts: &[Fact]| reached(Milestone::InstalledBeforeVotes, facts);
+        assert_eq!(behind(&[installed(1000)]), 1);
+        assert_eq!(behind(&[installed(1001)]), 0);
+        let after_a_crash = [recovered(0), installed(1000)];
+        assert_eq!(behind(&after_a_crash), 0, "the vote may be gone");
+    }
+
+    #[test]
+    fn a_vote_was_lost_when_a_log_that_goes_on_lacks_its_slot() {
+        let lost = |lacks, is_chosen, below| {
+            let ballot = (0, 0);
+            let (repairs, repaired) = (
+                Fact::Repairs { is_chosen },
+                Fact::Repaired { ballot, below },
+            );
+            reached(
+                Milestone::LostVoteRepaired,
+                &[recovered(lacks), repairs, repaired],
+            )
+        };
+        assert_eq!(lost(1000, true, 1008), 1);
+        assert_eq!(lost(999, true, 1008), 0, "it did not vote there");
+        assert_eq!(lost(1000, true, 1000), 0, "nothing was missing");
+        assert_eq!(lost(1000, false, 1008), 0, "the vote may be there");
     }
 }

@@ -40,6 +40,7 @@ mod stage;
 mod steps;
 mod strikes;
 pub mod tally;
+mod voted;
 mod votes;
 pub mod watch;
 mod workload;

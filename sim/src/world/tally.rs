@@ -155,6 +155,8 @@ counted! {
         StayedHalted = "stayed-halted",
         /// A replica that had forgotten less than it missed went on from a peer's snapshot.
         SnapshotInstalled = "snapshot-installed",
+        /// One did so that had voted in slots behind that snapshot.
+        InstalledBeforeVotes = "installed-before-votes",
         /// A replica whose newest snapshot was damaged came back from the one before.
         FellBack = "fell-back",
         /// A snapshot that one replica had begun to send went on coming from another.
@@ -163,6 +165,8 @@ counted! {
         DamageFound = "damage-found",
         /// A replica whose log was damaged is a voter again.
         Repaired = "repaired",
+        /// One is whose log had lost a durable vote of it, in a slot that is chosen.
+        LostVoteRepaired = "lost-vote-repaired",
     }
 }
 
@@ -186,10 +190,12 @@ impl Milestone {
             Self::TornTailCut
                 | Self::RecoveredWithLog
                 | Self::SnapshotInstalled
+                | Self::InstalledBeforeVotes
                 | Self::FellBack
                 | Self::TransferResumed
                 | Self::DamageFound
                 | Self::Repaired
+                | Self::LostVoteRepaired
         )
     }
 }

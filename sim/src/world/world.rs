@@ -37,6 +37,7 @@ use super::roles::Roles;
 use super::sessions::Sessions;
 use super::stage::Stage;
 use super::tally::Milestone;
+use super::voted::Voted;
 use super::votes::Votes;
 use super::watch::Watch;
 use super::workload::Keys;
@@ -91,6 +92,8 @@ pub struct World<O: Observer> {
     pub(super) bug: (u64, u64),
     /// By node, the slots that it says it applied.
     pub(super) applied: Vec<u64>,
+    /// By node, the slots in which it says it voted.
+    pub(super) voted: Vec<Voted>,
     /// Slots that some node says are chosen.
     pub(super) chosen: u64,
     /// A promise or a vote that was picked for an audit.
@@ -225,6 +228,7 @@ impl<O: Observer> World<O> {
             delivered: 0,
             bug: (0, 0),
             applied: vec![0; replicas],
+            voted: vec![Voted::default(); replicas],
             chosen: 0,
             pledge: None,
             fence: None,
@@ -330,6 +334,7 @@ impl<O: Observer> World<O> {
             unexplained: self.unexplained.clone(),
             answers: self.answers.clone(),
             applied: self.applied.clone(),
+            voted: self.voted.clone(),
             last_word: self.last_word.clone(),
             watch: self.watch.clone(),
             outputs: Vec::new(),
