@@ -184,6 +184,10 @@ bugs! {
         "phase2-pipelining", "safety-agreement", "medium",
         "An acknowledgement of several slots counts for those between them too.",
         "synthetic; cf. Oxia PR#1239";
+    CommitIndexRegresses = "commit-index-regresses",
+        "phase2-pipelining", "safety-linearizability", "easy",
+        "A follower takes a leader's commit point for its own, though it knows more to be chosen.",
+        "PySyncObj #166 (SandTable)";
     CommitBoundInclusive = "commit-bound-inclusive",
         "phase2-pipelining", "safety-agreement", "easy",
         "A follower takes the first slot that is not known to be chosen for chosen.",
@@ -443,6 +447,15 @@ bugs! {
         "snapshot-truncation-transfer", "liveness", "medium",
         "A snapshot that somebody is fetching is dropped as soon as there are two newer ones.",
         "past bug of this engine";
+    SnapshotRestartLoop = "snapshot-restart-loop",
+        "snapshot-truncation-transfer", "liveness", "medium",
+        "The values behind a snapshot are forgotten while it is fetched, so it takes another one.",
+        "synthetic; the loop of hashicorp/raft #212, by another cause";
+    ConflictAtSnapshotIndexLoop = "conflict-at-snapshot-index-loop",
+        "snapshot-truncation-transfer", "liveness", "hard",
+        "A value that waited behind a hole outlives the snapshot that covers it, and holds up all \
+         that follows.",
+        "hashicorp/raft #697; in the form that it has without log matching";
     StartsWithoutAWord = "starts-without-a-word",
         "snapshot-truncation-transfer", "safety-agreement", "hard",
         "Who starts from a snapshot that its log knows nothing of does not log that.",

@@ -30,6 +30,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.librarian.hear_of(below, teller);
         let from = self.learner.chosen_below();
         if below <= from {
+            if self
+                .probe
+                .flip(Bug::CommitIndexRegresses, false, below < from)
+            {
+                self.learner.resume(below, &mut self.probe);
+            }
             let again = below == from && below > Slot(0);
             if self
                 .probe

@@ -157,7 +157,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     fn keep(&mut self, snapshot: Snapshot) {
         let kept_from = self.snapshots.keep(snapshot);
-        self.librarian.forget_below(kept_from);
+        // The mutant spares a snapshot that somebody fetches, and not the values behind it.
+        let unspared = self.snapshots.durable.iter().nth_back(1);
+        let unspared = unspared.map_or(kept_from, |held| held.name.below);
+        let early = self
+            .probe
+            .flip(Bug::SnapshotRestartLoop, false, unspared > kept_from);
+        self.librarian
+            .forget_below(if early { unspared } else { kept_from });
     }
 
     /// Goes on from a snapshot of a peer.

@@ -65,7 +65,10 @@ impl Learner {
     /// Every slot below is in a snapshot.
     pub fn skip_to<P: Probe>(&mut self, below: Slot, probe: &mut P) {
         self.tallies.remove_below(below);
-        self.ahead.remove_below(below);
+        let stale = self.ahead.first().is_some_and(|(slot, _)| slot < below);
+        if probe.flip(Bug::ConflictAtSnapshotIndexLoop, stale, false) {
+            self.ahead.remove_below(below);
+        }
         self.resume(below, probe);
     }
 
