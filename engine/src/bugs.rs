@@ -449,7 +449,7 @@ bugs! {
         "past bug of this engine";
     SnapshotRestartLoop = "snapshot-restart-loop",
         "snapshot-truncation-transfer", "liveness", "medium",
-        "The values behind a snapshot are forgotten while it is fetched, so it takes another one.",
+        "The values that follow a snapshot are forgotten while it is fetched, so it takes another.",
         "synthetic; the loop of hashicorp/raft #212, by another cause";
     ConflictAtSnapshotIndexLoop = "conflict-at-snapshot-index-loop",
         "snapshot-truncation-transfer", "liveness", "hard",

@@ -157,7 +157,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     fn keep(&mut self, snapshot: Snapshot) {
         let kept_from = self.snapshots.keep(snapshot);
-        // The mutant spares a snapshot that somebody fetches, and not the values behind it.
+        // The mutant spares a snapshot that somebody fetches, and not the values that follow it.
         let unspared = self.snapshots.durable.iter().nth_back(1);
         let unspared = unspared.map_or(kept_from, |held| held.name.below);
         let early = self

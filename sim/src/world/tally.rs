@@ -155,7 +155,7 @@ counted! {
         StayedHalted = "stayed-halted",
         /// A replica that had forgotten less than it missed went on from a peer's snapshot.
         SnapshotInstalled = "snapshot-installed",
-        /// One did so that had voted in slots behind that snapshot.
+        /// One did so that had voted in slots that the snapshot does not cover.
         InstalledBeforeVotes = "installed-before-votes",
         /// A replica whose newest snapshot was damaged came back from the one before.
         FellBack = "fell-back",
