@@ -78,6 +78,7 @@ impl<O: Observer> World<O> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::subject::synod::Synod;
     use crate::world::testing;
 
     #[test]
@@ -101,7 +102,7 @@ mod tests {
 
     /// How often a replica comes by a milestone that votes in slot 1000, and then says this.
     fn reached(milestone: Milestone, facts: &[Fact]) -> u64 {
-        let mut world = testing::world(testing::plan(3), ());
+        let mut world = testing::world_of(&Synod, testing::plan(3), ());
         let (slot, ballot, value) = (1000, (1, 0), 1);
         world.facts.push(Fact::Voted {
             slot,
@@ -122,13 +123,13 @@ mod tests {
     }
 
     #[test]
-    fn votes_are_behind_a_snapshot_that_does_not_cover_them() {
+    fn a_snapshot_is_before_the_votes_that_it_does_not_cover() {
         let installed = |below| Fact::Installed { below, state: 1 };
-        let behind = |facts: &[Fact]| reached(Milestone::InstalledBeforeVotes, facts);
-        assert_eq!(behind(&[installed(1000)]), 1);
-        assert_eq!(behind(&[installed(1001)]), 0);
+        let before = |facts: &[Fact]| reached(Milestone::InstalledBeforeVotes, facts);
+        assert_eq!(before(&[installed(1000)]), 1);
+        assert_eq!(before(&[installed(1001)]), 0);
         let after_a_crash = [recovered(0), installed(1000)];
-        assert_eq!(behind(&after_a_crash), 0, "the vote may be gone");
+        assert_eq!(before(&after_a_crash), 0, "the vote may be gone");
     }
 
     #[test]
