@@ -116,7 +116,9 @@ fn kind(of: Kind, names: &Names) -> Value {
         }
         Kind::Distribution => {
             let time = json!({ "type": "string", "pattern": pattern(&TIME), "examples": ["1ms"] });
-            json!({ "anyOf": [time, table(&DISTRIBUTION, names)] })
+            let mut shaped = table(&DISTRIBUTION, names);
+            shaped["properties"]["pick"]["items"] = quantity(&TIME, None);
+            json!({ "anyOf": [time, shaped] })
         }
         Kind::Replicas => {
             let one = replicas();

@@ -18,7 +18,7 @@ use crate::scenario::problem::{Problem, Source};
 use crate::scenario::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
 use crate::scenario::value::{Choice, Shape, nearest};
 use crate::scenario::vocabulary::{Key, Kind, Table, read};
-use crate::scenario::words::{DISTRIBUTION, FILE, PICK};
+use crate::scenario::words::{DISTRIBUTION, FILE, PICK, TIME};
 
 /// All keys and names that do not exist, and keys that are missing.
 #[must_use]
@@ -104,6 +104,10 @@ impl Speller<'_> {
             (DeValue::Table(table), Kind::Distribution) => {
                 let before = self.problems.len();
                 self.walk(table, &DISTRIBUTION, Some(&place));
+                let constants = table.get("pick").and_then(|pick| pick.get_ref().as_array());
+                for constant in constants.into_iter().flat_map(|list| list.iter()) {
+                    self.value_of(name, constant, TIME);
+                }
                 if self.problems.len() == before {
                     self.reads::<Shape>(value);
                 }

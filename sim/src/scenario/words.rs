@@ -67,7 +67,7 @@ const fn bounded(key: Key, min: i128, max: i128, help: &'static str) -> Key {
 const MS: i128 = 1_000_000;
 const HOUR: i128 = 3_600_000 * MS;
 
-const TIME: Kind = of::<Time>();
+pub(super) const TIME: Kind = of::<Time>();
 const RATE: Kind = of::<Rate>();
 const SIZE: Kind = of::<Size>();
 const COUNT: Kind = of::<Count>();
