@@ -1,6 +1,6 @@
 //! Floors and aims. What names a figure here names it where it is measured, too.
 
-use super::work::KINDS;
+use super::work::{ALL_KINDS, KINDS};
 
 /// What is to be had.
 pub struct Goal {
@@ -91,7 +91,7 @@ const GOALS: [Goal; 24] = [
     more(MIX[6], 50.0, 50.0),
     less(MIX[9], 4e6, 1e6),
     more(MIX[10], 1.8, 1.95),
-    more(KINDS, 26.0, 26.0),
+    more(KINDS, ALL_KINDS, ALL_KINDS),
     less("etcd logs", 50.0, 50.0),
     less("key-value logs", 10.0, 10.0),
     less("1 M operations, 5 clients, witnesses", 300.0, 300.0),

@@ -128,6 +128,9 @@ pub fn alone(size: &Size) -> Result<Work, String> {
 
 /// The name of the figure of fault rates.
 pub const KINDS: &str = "fault kinds at their frozen rates";
+/// What that figure is when no kind is below its rate.
+#[expect(clippy::cast_precision_loss, reason = "there are some dozens")]
+pub const ALL_KINDS: f64 = RATES.len() as f64;
 
 /// How many of the fault kinds keep to their rates, and what is to be said about the others.
 /// `found` has percentages of runs.
@@ -182,7 +185,7 @@ mod tests {
             .map(|(kind, least)| ((*kind).to_owned(), *least))
             .collect();
         let (all, none) = rates(&found);
-        assert!(none.is_empty(), "{none:?}");
+        assert_eq!((all.median, none), (ALL_KINDS, vec![]));
         found.insert("kill".to_owned(), 49.0);
         let (figure, notes) = rates(&found);
         assert_eq!((figure.median, notes.len()), (all.median - 1.0, 1));
