@@ -638,6 +638,10 @@ bugs! {
         "timers-liveness", "liveness", "medium",
         "An accept is sent again only to the first peer that has not voted.",
         "omnipaxos PR#85 class; synthetic form";
+    OverdueIsLost = "overdue-is-lost",
+        "timers-liveness", "liveness", "medium",
+        "Each value that is overdue is sent again, though it only waits on a link that is full.",
+        "past bug of this engine; congestion collapse, RFC 896";
     CorruptPromiseIsFreshStart = "corrupt-promise-is-fresh-start",
         "corruption-handling", "safety-agreement", "medium",
         "When no copy of the promise is intact, the node starts as if it had promised nothing.",

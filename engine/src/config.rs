@@ -28,7 +28,8 @@ pub struct Config {
     /// have room in 256 MiB at `batch_bytes` each, but twice the window at least. Beyond it are those of one
     /// message, and of the commands that a leader has queued.
     pub backlog: usize,
-    /// A follower suspects its leader after a silence drawn from this range.
+    /// A follower suspects its leader after a silence drawn from this range. A link has to carry the longest
+    /// message in less, for heartbeats wait behind it.
     pub election_min: Span,
     /// The end of that range.
     pub election_max: Span,

@@ -20,6 +20,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.forgets_nobody(ballot);
         self.heartbeat_at = now + self.config.heartbeat;
         let round = self.reads.round(&mut self.probe);
+        self.proposer.on_heartbeat(round);
         let confirmed = self.reads.confirmed;
         contract!(
             self.probe,
@@ -110,6 +111,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 "{from} answers {ballot}, and {} is led",
                 OrNothing(led)
             );
+            self.proposer.on_heartbeat_reply(from, round);
             self.confirm(from, round, fx);
         }
     }

@@ -106,7 +106,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Sends again what has been on its way for too long, to those who have not voted.
+    /// Sends again what has been on its way for too long, to those who have not voted and seem to lack it.
     pub(super) fn retransmit(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;
@@ -121,6 +121,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     .flip(Bug::RetransmitToFirstLaggard, false, nth > 0)
                 {
                     break;
+                }
+                let is_lost = self.proposer.is_taken_for_lost(slot, peer);
+                if !self.probe.flip(Bug::OverdueIsLost, is_lost, true) {
+                    continue;
                 }
                 fx.sends.push((
                     To::One(peer),

@@ -6,6 +6,7 @@ use super::serve::READ_BYTES;
 use super::*;
 use crate::bugs::Bug;
 use crate::command::Value;
+use crate::effects::To;
 use crate::ids::{ClusterId, Place};
 use crate::io::Halt;
 use crate::key_value::{KeyValue, Operation};
@@ -73,6 +74,28 @@ fn a_page_of_votes_beside_what_is_chosen_breaks_a_contract() {
     librarian.push(Slot(0), value(), &mut replica.probe);
     acceptor.cast(BALLOT, Slot(1), value(), Lsn(1), &mut replica.probe);
     replica.on_catch_up(NodeId(1), Slot(0), &mut fx);
+}
+
+#[test]
+fn a_window_is_sent_again_to_who_has_answered_a_heartbeat_behind_it() {
+    let sent_again = |bug| {
+        let (mut replica, mut fx) = leader(bug, Slot(0));
+        replica.led = Some(BALLOT);
+        replica.heartbeat(NOW, &mut fx);
+        for slot in (0..3).map(Slot) {
+            replica.propose(NOW, slot, Value([1].into()), &mut fx);
+        }
+        replica.heartbeat(NOW, &mut fx);
+        let round = replica.reads.round;
+        replica.on_heartbeat_reply(NOW, NodeId(1), BALLOT, round, &mut fx);
+        replica.on_heartbeat_reply(NOW, NodeId(2), BALLOT, round - 1, &mut fx);
+        fx.sends.clear();
+        replica.retransmit(NOW + replica.config.retransmit, &mut fx);
+        let to = |peer| fx.sends.iter().filter(move |(to, _)| *to == To::One(peer));
+        [1, 2].map(|peer| to(NodeId(peer)).count())
+    };
+    assert_eq!(sent_again(None), [3, 1]);
+    assert_eq!(sent_again(Some(Bug::OverdueIsLost)), [3, 3]);
 }
 
 #[test]

@@ -113,6 +113,8 @@ pub struct Proposal {
     /// When it was sent last.
     pub(super) sent: Mono,
     pub(super) resend_at: Mono,
+    /// The last round of heartbeats that had begun when it was sent first.
+    pub(super) round: u64,
 }
 
 /// Phase 2.
@@ -131,9 +133,28 @@ pub struct Lead {
     pub(super) pace: Span,
     /// No proposal is due to be sent again before.
     pub(super) resend_at: Mono,
+    /// The last round of heartbeats that has begun.
+    pub(super) round: u64,
+    /// The last round that each peer has answered while something was on its way.
+    pub(super) answered: Sorted<NodeId, u64>,
 }
 
 impl Lead {
+    /// A leadership that has proposed nothing yet, and whose first free slot is `next`.
+    pub(super) const fn new(ballot: Ballot, next: Slot, pace: Span) -> Self {
+        Self {
+            ballot,
+            recovered_end: next,
+            recovered: VecDeque::new(),
+            next,
+            in_flight: Sorted::new(),
+            pace,
+            resend_at: Mono(0),
+            round: 0,
+            answered: Sorted::new(),
+        }
+    }
+
     /// The values on their way, in order of their slots.
     pub fn on_their_way(&self) -> impl Iterator<Item = (Slot, &Value)> {
         let all = self.in_flight.iter();

@@ -1,6 +1,6 @@
 //! Phase 1: what could be chosen already comes back, in pages, from a quorum.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use super::Proposer;
 use super::phase::{Lead, Page, Phase, Progress, Recovery};
@@ -11,7 +11,6 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::sorted::Sorted;
 use crate::time::{Mono, Span};
 
 /// What a promise says of a slot, for people.
@@ -231,13 +230,8 @@ impl Proposer {
         );
         let last_is_left_out = probe.flip(Bug::RecoveredEndOffByOne, false, end > from);
         self.phase = Phase::Leading(Lead {
-            ballot,
             recovered_end: Slot(end.0 - u64::from(last_is_left_out)),
-            recovered: VecDeque::new(),
-            next: end,
-            in_flight: Sorted::new(),
-            pace,
-            resend_at: Mono(0),
+            ..Lead::new(ballot, end, pace)
         });
         let mut plan = Vec::new();
         for slot in (from.0..end.0).map(Slot) {

@@ -1,13 +1,11 @@
 //! Phase 2: values on their way, in a window of slots, until each is chosen.
 
-use std::collections::VecDeque;
-
 use super::Proposer;
 use super::phase::{Lead, Phase, Proposal};
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
-use crate::ids::{Ballot, Slot};
+use crate::ids::{Ballot, NodeId, Slot};
 use crate::probe::Probe;
 use crate::sorted::Sorted;
 use crate::time::{Mono, Span};
@@ -38,13 +36,8 @@ impl Proposer {
             _ => Sorted::new(),
         };
         self.phase = Phase::Leading(Lead {
-            ballot,
-            recovered_end: next,
-            recovered: VecDeque::new(),
-            next,
             in_flight,
-            pace: self.resend,
-            resend_at: Mono(0),
+            ..Lead::new(ballot, next, self.resend)
         });
     }
 
@@ -85,6 +78,7 @@ impl Proposer {
                 since: now,
                 sent: now,
                 resend_at,
+                round: lead.round,
             };
             lead.in_flight.insert(slot, proposal);
         }
@@ -119,6 +113,37 @@ impl Proposer {
             }
             lead.next = lead.next.max(slot.next());
         }
+    }
+
+    /// Heartbeats of this round are sent, behind all that is on its way.
+    pub const fn on_heartbeat(&mut self, round: u64) {
+        if let Phase::Leading(lead) = &mut self.phase {
+            lead.round = round;
+        }
+    }
+
+    /// A peer has answered a heartbeat of this round.
+    pub fn on_heartbeat_reply(&mut self, peer: NodeId, round: u64) {
+        if let Phase::Leading(lead) = &mut self.phase
+            && !lead.in_flight.is_empty()
+        {
+            let answered = lead.answered.get_or_default(peer);
+            *answered = round.max(*answered);
+        }
+    }
+
+    /// Whether an overdue value is worth sending to this peer again: a heartbeat that was sent behind it has
+    /// been answered. Until then it may only wait on a link that is full, where copies would make all later ones
+    /// overdue too. The first value is sent again in any case, so nothing rests on heartbeats. TCP finds losses
+    /// by the same two rules (RACK, RFC 8985; RFC 6298, 5.4).
+    #[must_use]
+    pub fn is_taken_for_lost(&self, slot: Slot, peer: NodeId) -> bool {
+        let Phase::Leading(lead) = &self.phase else {
+            return false;
+        };
+        let is_first = lead.in_flight.first().map(|(first, _)| first) == Some(slot);
+        let rounds = lead.in_flight.get(slot).zip(lead.answered.get(peer));
+        is_first || rounds.is_some_and(|(proposal, answered)| *answered > proposal.round)
     }
 
     /// Values that have been on their way for too long. The next ones are given more time: where messages are
