@@ -432,6 +432,9 @@ impl ShapeTable {
                 "unknown shape of a distribution",
                 "shapes: constant, uniform, exponential",
             ),
+            (None, table) if table.pick.as_ref().is_some_and(Vec::is_empty) => {
+                wrong("nothing to pick from", "an empty list")
+            }
             (None, _) => wrong("a distribution needs a `shape`", "no `shape` here"),
         }
     }

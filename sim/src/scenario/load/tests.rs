@@ -211,6 +211,10 @@ fn empty_ranges_and_picks() {
         &["nothing to pick from"],
     );
     says(
+        &errors("[network]\nlatency = { pick = [] }\n"),
+        &["nothing to pick from"],
+    );
+    says(
         &errors("[[step]]\npartition = { shape = { pick = [] } }\n"),
         &["nothing to pick from"],
     );
