@@ -121,6 +121,16 @@ impl RunSpec {
             probe: self.probe,
         }
     }
+
+    /// The plan as this subject is run by it: with its patience, and one of its quorums in the core.
+    pub(crate) fn plan_for(&self, subject: &dyn Subject) -> Plan {
+        let mut plan = match subject.patience() {
+            0 | 1 => self.plan.clone(),
+            times => self.plan.patient(times.into()),
+        };
+        plan.heal_too(short_of(&subject.quorums(&self.setup()), &plan.heal.core));
+        plan
+    }
 }
 
 /// What a run gave.
@@ -275,12 +285,7 @@ const AMONG_REPLICAS: [&str; 3] = [BeforeDurable::NAME, Convergence::NAME, Propo
 impl<J: Judge> Run<J> {
     fn begin(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
         let setup = spec.setup();
-        let mut plan = match subject.patience() {
-            0 | 1 => spec.plan.clone(),
-            times => spec.plan.patient(times.into()),
-        };
-        plan.heal_too(short_of(&subject.quorums(&setup), &plan.heal.core));
-        let plan = Arc::new(plan);
+        let plan = Arc::new(spec.plan_for(subject));
         let (story, page) = match spec.record {
             Recording::Nothing => (false, false),
             Recording::Story => (true, false),

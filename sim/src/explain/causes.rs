@@ -8,7 +8,7 @@ use crate::explain::bake_in::{FUTURES, branched, first_moment};
 use crate::ids::Node;
 use crate::plan::Plan;
 use crate::shrink::brief::Brief;
-use crate::shrink::case::{Case, is_before_heal};
+use crate::shrink::case::Case;
 
 /// How many of so many futures fail.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
@@ -67,7 +67,7 @@ pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause
             )
         })
         .collect();
-    if let Some(left_out) = plan.left_out().filter(|_| !is_before_heal(plan, record)) {
+    if let Some(left_out) = case.left_out(plan, record) {
         let mut whole = plan.clone();
         whole.heal.core = (0..plan.cluster.replicas).map(Node).collect();
         causes.push(Cause::new(format!("heal: {left_out}"), Some(whole)));

@@ -100,6 +100,10 @@ fn a_quorum_that_is_declared_is_healed_whatever_the_core() {
     assert_eq!(digest(&ALL, &[1, 2]), all);
     assert_eq!(digest(&THE_LAST_TWO, &[0, 1]), all);
     assert_ne!(digest(&THE_LAST_TWO, &[1, 2]), all, "r1 stays down");
+    let mut spec = RunSpec::new(testing::plan(3));
+    spec.plan.heal.core = vec![Node(1), Node(2)];
+    let is_left_out = |subject: &Declared| spec.plan_for(subject).left_out().is_some();
+    assert_eq!([&ALL, &THE_LAST_TWO].map(is_left_out), [false, true]);
 }
 
 #[test]

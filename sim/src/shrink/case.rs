@@ -18,6 +18,7 @@ use crate::panics::caught;
 use crate::plan::{Plan, Verb};
 use crate::run::{RunSpec, run};
 use crate::shrink::brief::{Brief, Scribe};
+use crate::subject::catalog;
 use crate::verdict::EXPECTATION;
 
 /// So many candidates are tried before the budget is looked at.
@@ -130,8 +131,7 @@ fn verbs(plan: &Plan) -> impl Iterator<Item = &Verb> {
 }
 
 /// Whether this run of the plan ended before the heal.
-#[must_use]
-pub fn is_before_heal(plan: &Plan, record: &RunRecord) -> bool {
+fn is_before_heal(plan: &Plan, record: &RunRecord) -> bool {
     record.virtual_seconds * 1e9 < plan.heal.at.0 as f64
 }
 
@@ -223,6 +223,18 @@ impl Case<'_> {
             ..self.spec.clone()
         };
         made(&spec, plan).verdict.is_failure()
+    }
+
+    /// Whom the heal left out in this run of the plan, and what ails them; none where it is nobody, or the run
+    /// ended before.
+    #[must_use]
+    pub fn left_out(&self, plan: &Plan, record: &RunRecord) -> Option<String> {
+        let spec = RunSpec {
+            plan: plan.clone(),
+            ..self.spec.clone()
+        };
+        let left_out = spec.plan_for(catalog::find(&spec.subject)?).left_out();
+        left_out.filter(|_| !is_before_heal(plan, record))
     }
 
     /// This plan need not be tried.

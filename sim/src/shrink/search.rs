@@ -14,7 +14,7 @@ use crate::choices::Strategy;
 use crate::plan::{Checks, Plan};
 use crate::shrink::amounts::Amount;
 use crate::shrink::brief::{Brief, Place};
-use crate::shrink::case::{Candidate, Case, Goal, Spent, is_before_heal};
+use crate::shrink::case::{Candidate, Case, Goal, Spent};
 use crate::shrink::{edits, faults};
 use crate::time::Instant;
 
@@ -69,14 +69,10 @@ pub fn shrink(
     let Search {
         case, best, record, ..
     } = search;
+    let why = why(plan, &best, case.left_out(&best, &record));
     let scribe = case.scribe.of(&record);
     let file = scribe
-        .titled(
-            &brief,
-            &best,
-            &title(plan, &record),
-            &why(plan, &best, &record),
-        )
+        .titled(&brief, &best, &title(plan, &record), &why)
         .text();
     if scribe.read(&file).as_ref() != Some(&best) {
         return Err("the file that was written does not hold its plan".to_owned());
@@ -137,7 +133,7 @@ fn title(from: &Plan, record: &RunRecord) -> String {
 }
 
 /// What is left, in a sentence.
-fn why(from: &Plan, plan: &Plan, record: &RunRecord) -> String {
+fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for fault in plan.faults() {
         *kinds.entry(fault.kind()).or_default() += 1;
@@ -154,7 +150,7 @@ fn why(from: &Plan, plan: &Plan, record: &RunRecord) -> String {
         1 => format!("One fault is enough: {}", named.join("")),
         several => format!("{several} faults are enough: {}", named.join(", ")),
     };
-    if let Some(left_out) = plan.left_out().filter(|_| !is_before_heal(plan, record)) {
+    if let Some(left_out) = left_out {
         why.push_str(&format!("; the heal leaves {left_out}"));
     }
     format!(
