@@ -93,6 +93,16 @@ impl Portraits {
         ]
     }
 
+    /// Roles were seen in messages, where no end of one shows: each is called the last that was seen.
+    pub fn were_inferred(&mut self) {
+        for (does, _) in self.0.iter_mut().filter_map(|it| it.role.as_mut()) {
+            *does = match *does {
+                "leads" => "last led",
+                _ => "last campaigned",
+            };
+        }
+    }
+
     /// A line for each.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {

@@ -131,6 +131,9 @@ impl Teller {
                 *text = text.replacen(&Shown(value).to_string(), name, 1);
             }
         }
+        if self.mute.is_some() {
+            self.portraits.were_inferred();
+        }
         (self.lines, self.portraits.lines())
     }
 
@@ -462,6 +465,6 @@ mod tests {
         let leads = tale.iter().filter(|line| line.depth == Depth::Story);
         let leads: Vec<String> = leads.map(ToString::to_string).collect();
         assert_eq!(leads, ["0.000000 #7 r2 leads at 3.r2"]);
-        assert!(replicas[1].contains("leads at 3.r2"), "{replicas:?}");
+        assert!(replicas[1].contains("last led at 3.r2"), "{replicas:?}");
     }
 }
