@@ -55,6 +55,12 @@ impl<K: Ord + Copy, T> Sorted<K, T> {
         self.entries.get(at).map(|(_, thing)| thing)
     }
 
+    /// The thing of a key, to be changed.
+    pub fn get_mut(&mut self, key: K) -> Option<&mut T> {
+        let at = self.find(key).ok()?;
+        self.entries.get_mut(at).map(|(_, thing)| thing)
+    }
+
     /// The thing of a key, to be changed; a new one if there is none.
     pub fn get_or_default(&mut self, key: K) -> &mut T
     where

@@ -122,7 +122,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 {
                     break;
                 }
-                let is_lost = self.proposer.is_taken_for_lost(slot, peer);
+                let is_lost = self.proposer.sends_again(slot, peer);
                 if !self.probe.flip(Bug::OverdueIsLost, is_lost, true) {
                     continue;
                 }

@@ -110,11 +110,13 @@ pub struct Proposal {
     /// The value.
     pub value: Value,
     pub(super) since: Mono,
-    /// When it was sent last.
+    /// When it was first sent, or overdue last.
     pub(super) sent: Mono,
     pub(super) resend_at: Mono,
     /// The last round of heartbeats that had begun when it was sent first.
     pub(super) round: u64,
+    /// And when it was last sent again to each of these peers.
+    pub(super) copied: Sorted<NodeId, u64>,
 }
 
 /// Phase 2.

@@ -187,23 +187,29 @@ fn what_a_later_value_has_overtaken_is_soon_sent_again() {
 #[test]
 fn behind_the_first_value_only_what_a_heartbeat_has_passed_is_taken_for_lost() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
-    let lost = |proposer: &Proposer, peer| {
-        [0, 1, 2].map(|slot| proposer.is_taken_for_lost(Slot(slot), NodeId(peer)))
+    let lost = |proposer: &mut Proposer, peer| {
+        [0, 1, 2].map(|slot| proposer.sends_again(Slot(slot), NodeId(peer)))
     };
-    assert_eq!(lost(&proposer, 1), [false; 3], "nothing is on its way");
+    assert_eq!(lost(&mut proposer, 1), [false; 3], "nothing is on its way");
     proposer.usurp(BALLOT, Slot(0));
     for (slot, round) in [(0, 5), (1, 5), (2, 6)] {
         proposer.on_heartbeat(round);
         proposer.start(Slot(slot), Value::noop(), Mono(0), &mut probe);
     }
     proposer.on_heartbeat_reply(NodeId(1), 5);
-    assert_eq!(lost(&proposer, 1), [true, false, false]);
+    assert_eq!(lost(&mut proposer, 1), [true, false, false]);
     proposer.on_heartbeat_reply(NodeId(1), 6);
     proposer.on_heartbeat_reply(NodeId(1), 4);
-    assert_eq!(lost(&proposer, 1), [true, true, false]);
-    assert_eq!(lost(&proposer, 2), [true, false, false], "another link");
+    assert_eq!(lost(&mut proposer, 1), [true, true, false]);
+    assert_eq!(lost(&mut proposer, 2), [true, false, false], "another link");
     proposer.settle(Slot(0), Mono(0));
-    assert_eq!(lost(&proposer, 2), [false, true, false]);
+    assert_eq!(lost(&mut proposer, 2), [false, true, false]);
+    proposer.on_heartbeat(7);
+    proposer.on_heartbeat_reply(NodeId(1), 7);
+    assert_eq!(lost(&mut proposer, 1), [false, true, true]);
+    assert_eq!(lost(&mut proposer, 1), [false, true, false], "a copy waits");
+    proposer.on_heartbeat_reply(NodeId(2), 7);
+    assert_eq!(lost(&mut proposer, 2), [false, true, true]);
 }
 
 #[test]

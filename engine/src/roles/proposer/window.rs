@@ -79,6 +79,7 @@ impl Proposer {
                 sent: now,
                 resend_at,
                 round: lead.round,
+                copied: Sorted::new(),
             };
             lead.in_flight.insert(slot, proposal);
         }
@@ -132,18 +133,24 @@ impl Proposer {
         }
     }
 
-    /// Whether an overdue value is worth sending to this peer again: a heartbeat that was sent behind it has
-    /// been answered. Until then it may only wait on a link that is full, where copies would make all later ones
-    /// overdue too. The first value is sent again in any case, so nothing rests on heartbeats. TCP finds losses
-    /// by the same two rules (RACK, RFC 8985; RFC 6298, 5.4).
-    #[must_use]
-    pub fn is_taken_for_lost(&self, slot: Slot, peer: NodeId) -> bool {
-        let Phase::Leading(lead) = &self.phase else {
+    /// Whether an overdue value is sent to this peer again: it has answered a heartbeat that was sent behind the
+    /// last copy. Until then that may only wait on a link that is full, where more copies would make all later values
+    /// overdue too. The first value is sent again in any case, so nothing rests on heartbeats. TCP finds losses by
+    /// the same two rules (RACK, RFC 8985; RFC 6298, 5.4).
+    pub fn sends_again(&mut self, slot: Slot, peer: NodeId) -> bool {
+        let Phase::Leading(lead) = &mut self.phase else {
             return false;
         };
         let is_first = lead.in_flight.first().map(|(first, _)| first) == Some(slot);
-        let rounds = lead.in_flight.get(slot).zip(lead.answered.get(peer));
-        is_first || rounds.is_some_and(|(proposal, answered)| *answered > proposal.round)
+        let Some(proposal) = lead.in_flight.get_mut(slot) else {
+            return false;
+        };
+        let last = proposal.copied.get(peer).unwrap_or(&proposal.round);
+        let is_lost = is_first || lead.answered.get(peer) > Some(last);
+        if is_lost {
+            proposal.copied.insert(peer, lead.round);
+        }
+        is_lost
     }
 
     /// Values that have been on their way for too long. The next ones are given more time: where messages are
