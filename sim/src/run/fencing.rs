@@ -263,7 +263,10 @@ mod tests {
             plan.network.loss = 200_000;
             plan
         };
-        finds(300, plan, &["accept-does-not-raise-promise"]);
+        finds(300, plan, &[]);
+        // One run of some hundreds has such a vote at the right moment.
+        let (fences, failed) = audits(3000, plan, Some("accept-does-not-raise-promise"));
+        assert!(failed.is_some(), "none of {fences}");
     }
 
     #[test]
