@@ -72,6 +72,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/liveness/narrow-links.toml"),
     ),
     (
+        "liveness/overload",
+        include_str!("../../library/liveness/overload.toml"),
+    ),
+    (
         "liveness/quorum-loss",
         include_str!("../../library/liveness/quorum-loss.toml"),
     ),
@@ -206,6 +210,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "regressions/unreadable-file-stays",
         include_str!("../../library/regressions/unreadable-file-stays.toml"),
+    ),
+    (
+        "regressions/window-longer-than-any-timer",
+        include_str!("../../library/regressions/window-longer-than-any-timer.toml"),
     ),
     (
         "safety/all-with-the-old-leader",
@@ -486,6 +494,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "storage/slow-syncs",
         include_str!("../../library/storage/slow-syncs.toml"),
+    ),
+    (
+        "storage/slow-syncs-long-values",
+        include_str!("../../library/storage/slow-syncs-long-values.toml"),
     ),
     (
         "storage/torn-tail",
