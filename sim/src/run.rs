@@ -112,7 +112,7 @@ impl RunSpec {
     }
 
     /// What its processes are started with.
-    fn setup(&self) -> Setup {
+    pub(crate) fn setup(&self) -> Setup {
         Setup {
             cluster: CLUSTER,
             replicas: self.plan.cluster.replicas,

@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use crate::plan::draw::draw;
 use crate::plan::{self, Plan};
+use crate::run::RunSpec;
 use crate::scenario::fault::Who;
 use crate::scenario::model::{Scenario, Step, Verb};
 use crate::subject::bug_card::{bugs, unknown};
 use crate::subject::catalog::engine_of_the_library;
+use crate::subject::contract::{majorities, short_of};
 use crate::subject::declared::Contract;
 use crate::subject::process::Subject;
 use crate::sweep::source::finds_its_aim;
@@ -34,7 +36,8 @@ pub fn of_others<'s>(
 
 /// Why a scenario does not apply to the subject: the bug that is to be planted is another's; it
 /// relies on nothing that could be broken; its script asks for an operation that the subject does not have,
-/// or expects something of a fault that finds nobody; or the subject does not run in its clusters.
+/// or expects something of a fault that finds nobody, or of majorities that are no quorums; or the subject does
+/// not run in its clusters.
 #[must_use]
 pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario) -> Option<String> {
     if let Some(bug) = bug
@@ -97,7 +100,17 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
             subject.name()
         ));
     }
-    let (line, kind) = missed(&draw(scenario, 0), subject)?;
+    let plan = draw(scenario, 0);
+    let is_anybodys = scenario.subject.is_none() && scenario.repro.is_none();
+    if is_anybodys && counts_on_majorities(&plan, subject) {
+        return Some(format!(
+            "{} expects something after a fault, and a majority of `{name}` need not be a quorum; a script that \
+             is written for its quorums says `subject = \"{name}\"`",
+            scenario.name,
+            name = subject.name()
+        ));
+    }
+    let (line, kind) = missed(&plan, subject)?;
     Some(format!(
         "{}: what is expected rests on `{kind}` in line {line}, and what that aims at cannot be made \
          out in `{}`: nobody leads, or its reader names no such messages or shows no media, or \
@@ -105,6 +118,20 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
         scenario.name,
         subject.name()
     ))
+}
+
+/// Whether the script expects something of whoever a fault has left, while some majority is no quorum.
+fn counts_on_majorities(plan: &Plan, subject: &dyn Subject) -> bool {
+    let verbs = plan.script.iter().map(|step| &step.verb);
+    let mut after = verbs.skip_while(|verb| !matches!(verb, plan::Verb::Inject { .. }));
+    let expects = after.any(|verb| match verb {
+        plan::Verb::Expect { .. } => true,
+        plan::Verb::Invoke { expect, .. } => !expect.is_empty(),
+        _ => false,
+    });
+    let quorums = subject.quorums(&RunSpec::new(plan.clone()).setup());
+    let mut majorities = majorities(plan.cluster.replicas).into_iter();
+    expects && majorities.any(|majority| !short_of(&quorums, &majority).is_empty())
 }
 
 /// The first scripted fault that does not find its aim, where the script expects something afterwards:
@@ -221,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn clusters_that_a_subject_does_not_run_in_are_left_out() {
+    fn clusters_and_quorums_that_a_subject_does_not_have_are_left_out() {
         struct Pairs;
         impl Subject for Pairs {
             fn name(&self) -> &'static str {
@@ -239,10 +266,19 @@ mod tests {
             fn replicas(&self) -> std::ops::RangeInclusive<u8> {
                 2..=4
             }
+            fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
+                vec![(0..setup.replicas).map(Node).collect()]
+            }
         }
         let why = |name| why_not(name, &Pairs).unwrap_or_default();
         assert!(why("storage/lone-replica").contains("clusters of 1 to 1 replicas"));
         assert!(why("safety/weather-5").contains("`pairs` runs with 2 to 4"));
         assert_eq!(why("safety/weather-3"), "");
+        assert!(why("liveness/chained").contains("need not be a quorum"));
+        let library = Library::standard(&names());
+        let own = library.and_then(|library| library.get("liveness/chained"));
+        let mut own = own.unwrap_or_else(|error| panic!("{error}"));
+        own.subject = Some("pairs".to_owned());
+        assert_eq!(lacking(&Pairs, None, &own), None);
     }
 }
