@@ -61,6 +61,17 @@ mod tests {
         );
     }
 
+    /// `reports/findings/openraft-removed-leader-never-campaigns.md`.
+    #[test]
+    #[should_panic(expected = "0 of 1 clients had a write answered within 60s")]
+    fn a_leader_that_was_giving_up_its_vote_never_campaigns() {
+        let (folder, file) = (
+            env!("CARGO_MANIFEST_DIR"),
+            "found/removed-leader-never-campaigns.toml",
+        );
+        passes(folder, file, 132..133, openraft(&[]));
+    }
+
     /// `reports/findings/openraft-leader-without-a-quorum.md`.
     #[test]
     #[should_panic(expected = "no read was answered")]
