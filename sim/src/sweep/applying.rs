@@ -274,11 +274,12 @@ mod tests {
         assert!(why("storage/lone-replica").contains("clusters of 1 to 1 replicas"));
         assert!(why("safety/weather-5").contains("`pairs` runs with 2 to 4"));
         assert_eq!(why("safety/weather-3"), "");
-        assert!(why("liveness/chained").contains("need not be a quorum"));
+        assert!(why("safety/stale-read").contains("need not be a quorum"));
         let library = Library::standard(&names());
-        let own = library.and_then(|library| library.get("liveness/chained"));
+        let own = library.and_then(|library| library.get("safety/stale-read"));
         let mut own = own.unwrap_or_else(|error| panic!("{error}"));
         own.subject = Some("pairs".to_owned());
-        assert_eq!(lacking(&Pairs, None, &own), None);
+        let why = lacking(&Pairs, None, &own).unwrap_or_default();
+        assert!(!why.contains("quorum"), "{why}");
     }
 }

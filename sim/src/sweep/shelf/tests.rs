@@ -226,6 +226,7 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
         "liveness/hung-witness",
         "liveness/lagging-hub",
         "liveness/narrow-elections",
+        "liveness/overload",
         "liveness/slow-disks",
         "liveness/slowest-disks",
         "liveness/snapshots-under-load",
