@@ -148,6 +148,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/killed-before-it-is-ready.toml"),
     ),
     (
+        "regressions/leader-hears-nobody",
+        include_str!("../../library/regressions/leader-hears-nobody.toml"),
+    ),
+    (
         "regressions/leaders-resign-in-circles",
         include_str!("../../library/regressions/leaders-resign-in-circles.toml"),
     ),
