@@ -642,6 +642,10 @@ bugs! {
         "timers-liveness", "liveness", "medium",
         "Each value that is overdue is sent again, though it only waits on a link that is full.",
         "past bug of this engine; congestion collapse, RFC 896";
+    SilentUntilSynced = "silent-until-synced",
+        "timers-liveness", "liveness", "hard",
+        "A follower that gets values, and no heartbeat, says nothing before its votes are durable.",
+        "past bug of this engine";
     CorruptPromiseIsFreshStart = "corrupt-promise-is-fresh-start",
         "corruption-handling", "safety-agreement", "medium",
         "When no copy of the promise is intact, the node starts as if it had promised nothing.",

@@ -84,11 +84,11 @@ pub enum Message {
         /// below its ballot. Who [repairs](crate::recovered::Recovered::lost) itself waits for that.
         reported_below: Slot,
     },
-    /// The answer to a heartbeat: the sender still follows that ballot.
+    /// The answer to a heartbeat, or to values behind which heartbeats are late: the sender still follows that ballot.
     HeartbeatReply {
         /// The ballot.
         ballot: Ballot,
-        /// The round that is answered.
+        /// The round that is answered; 0 for none.
         round: u64,
         /// All slots below are chosen and known to the sender.
         chosen_below: Slot,

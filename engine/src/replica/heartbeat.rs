@@ -11,6 +11,9 @@ use crate::probe::Probe;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
+/// No heartbeat has this round, so an answer to it confirms no read.
+const NO_ROUND: u64 = 0;
+
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn heartbeat(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
@@ -78,17 +81,34 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let hangs = self.disk_hangs(now, WITNESS_PATIENCE);
         let hangs = self.probe.flip(Bug::HungWitnessCounts, hangs, false);
         if !hangs && (self.lost.is_none() || chosen_below >= reported_below) {
-            fx.sends.push((
-                To::One(from),
-                Message::HeartbeatReply {
-                    ballot,
-                    round,
-                    chosen_below: self.learner.chosen_below(),
-                },
-            ));
+            self.answer_round(now, ballot, round, fx);
         }
         self.commit(now, from, ballot, chosen_below, fx);
         self.repair(ballot, reported_below, fx);
+    }
+
+    /// A value came from the leader of this ballot. Its heartbeats may wait behind a window on a full link, and the
+    /// votes for a slow disk: so that it does not take that for the loss of its quorum, it is answered unasked.
+    pub(super) fn speak_up(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
+        if self.elector.is_silent(now)
+            && self.lost.is_none()
+            && !self.disk_hangs(now, WITNESS_PATIENCE)
+            && self.probe.flip(Bug::SilentUntilSynced, true, false)
+        {
+            self.answer_round(now, ballot, NO_ROUND, fx);
+        }
+    }
+
+    fn answer_round(&mut self, now: Mono, ballot: Ballot, round: u64, fx: &mut Effects) {
+        self.elector.speak(now);
+        fx.sends.push((
+            To::One(ballot.node),
+            Message::HeartbeatReply {
+                ballot,
+                round,
+                chosen_below: self.learner.chosen_below(),
+            },
+        ));
     }
 
     pub(super) fn on_heartbeat_reply(

@@ -99,6 +99,27 @@ fn a_window_is_sent_again_to_who_has_answered_a_heartbeat_behind_it() {
 }
 
 #[test]
+fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
+    let answers = |bug| {
+        let (mut replica, mut fx) = replica(bug);
+        let leader = BALLOT.next_for(NodeId(1));
+        replica.acceptor.on_prepare(leader, &mut replica.probe);
+        replica.outbox = Outbox::new(leader);
+        let answered = |ms: &u64| {
+            let (now, value) = (NOW + Span::from_millis(*ms), Value([1].into()));
+            replica.on_accept(now, leader.node, leader, Slot(*ms), value, Slot(0), &mut fx);
+            let is_sign = |message| matches!(message, Message::HeartbeatReply { round: 0, .. });
+            fx.sends.drain(..).any(|(_, message)| is_sign(message))
+        };
+        let values = (0..10_000).step_by(50);
+        values.filter(answered).collect::<Vec<_>>()
+    };
+    let until_the_disk_hangs: Vec<_> = (100..=4_900).step_by(100).collect();
+    assert_eq!(answers(None), until_the_disk_hangs);
+    assert_eq!(answers(Some(Bug::SilentUntilSynced)), []);
+}
+
+#[test]
 fn votes_behind_a_missing_slot_are_looked_at_once() {
     // While all are at one ballot this bug changes nothing, and counts them.
     let (mut replica, mut fx) = replica(Some(Bug::CommitAppliesStaleBallotEntry));

@@ -39,6 +39,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.consider(now, from, ballot, slot, value, fx);
         if ballot >= self.acceptor.promised() {
             self.commit(now, from, ballot, chosen_below, fx);
+            self.speak_up(now, ballot, fx);
         }
     }
 

@@ -69,6 +69,8 @@ pub struct Elector {
     /// When a leader or candidate was last heard; the boot counts as one, so that a node that
     /// restarts does not disturb.
     heard_at: Mono,
+    /// When this node last answered a leader's heartbeat, or a candidate.
+    spoke_at: Mono,
     /// When patience ends.
     wake_at: Mono,
     /// When each peer last answered this leader.
@@ -91,6 +93,7 @@ impl Elector {
             stand: Stand::Following,
             leader: None,
             heard_at: now,
+            spoke_at: now,
             wake_at,
             answered_at: vec![Mono(0); usize::from(nodes)],
             failures: 0,
@@ -190,10 +193,22 @@ impl Elector {
                 OrNothing(self.leads())
             );
             self.leader = None;
-            self.heard_at = now;
+            (self.heard_at, self.spoke_at) = (now, now);
             self.stand = Stand::Following;
             self.rest(now, probe);
         }
+    }
+
+    /// This node tells its leader that it follows.
+    pub const fn speak(&mut self, now: Mono) {
+        self.spoke_at = now;
+    }
+
+    /// Whether it has not done so for half of the least patience. Who does so then, with the next message that
+    /// comes, is missed by no leader whose link carries a message within that patience.
+    #[must_use]
+    pub fn is_silent(&self, now: Mono) -> bool {
+        (now - self.spoke_at).0 > self.timeout.0.0 / 2
     }
 
     /// Whether this node would promise `ballot` to a canvasser: no leader is heard, and nothing as

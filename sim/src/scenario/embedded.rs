@@ -76,6 +76,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/liveness/overload.toml"),
     ),
     (
+        "liveness/overload-slow-syncs",
+        include_str!("../../library/liveness/overload-slow-syncs.toml"),
+    ),
+    (
         "liveness/quorum-loss",
         include_str!("../../library/liveness/quorum-loss.toml"),
     ),

@@ -227,6 +227,7 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
         "liveness/lagging-hub",
         "liveness/narrow-elections",
         "liveness/overload",
+        "liveness/overload-slow-syncs",
         "liveness/slow-disks",
         "liveness/slowest-disks",
         "liveness/snapshots-under-load",
