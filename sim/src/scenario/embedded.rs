@@ -196,6 +196,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/promise-under-a-lost-name.toml"),
     ),
     (
+        "regressions/questions-behind-their-answers",
+        include_str!("../../library/regressions/questions-behind-their-answers.toml"),
+    ),
+    (
         "regressions/quiet-replica-fills-its-disk",
         include_str!("../../library/regressions/quiet-replica-fills-its-disk.toml"),
     ),
