@@ -35,7 +35,8 @@ pub struct Config {
     pub election_max: Span,
     /// The time between heartbeats, well below `election_min`.
     pub heartbeat: Span,
-    /// Undecided accepts and unanswered prepares are sent again after this long.
+    /// Undecided accepts, and questions without an answer, are sent again after this long; later where answers take
+    /// longer.
     pub retransmit: Span,
     /// Bytes of values in one message (a promise page, a catch-up reply); at least one value always
     /// fits. An election waits for such messages: they have to get through well within `election_min`.

@@ -93,6 +93,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         self.had_room_for(brought);
         let awaited = self.librarian.awaits(from, first);
+        if awaited {
+            self.librarian.measure(now);
+        }
         self.advance(now, fx);
         // A second copy of an answer is none: the next question is under way.
         let news = awaited || self.learner.chosen_below() > below;

@@ -145,7 +145,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 now.mono,
                 dice,
             ),
-            librarian: Librarian::new(config.retransmit),
+            librarian: Librarian::new(config.retransmit, config.election_max),
             outbox: Outbox::new(recovered.promised),
             desk: Desk::default(),
             admission: Admission::default(),

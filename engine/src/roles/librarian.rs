@@ -2,7 +2,9 @@
 //! lacks.
 //!
 //! One request is under way at a time. It goes to another peer each time that it is not answered in
-//! time, so a dead or deaf source holds nobody up.
+//! time, so a dead or deaf source holds nobody up. Each repetition is answered in full, so how long that time is
+//! outlasts the request: it grows while answers are late, until one comes at the first asking and says how long they
+//! take (Karn and Partridge, SIGCOMM '87).
 
 use crate::bugs::Bug;
 use crate::command::Value;
@@ -18,6 +20,7 @@ struct Fetch {
     source: NodeId,
     /// The first slot that it was asked for.
     from: Slot,
+    asked_at: Mono,
     again_at: Mono,
     /// How often nobody answered in time since somebody did.
     failures: u32,
@@ -39,17 +42,21 @@ pub struct Librarian {
     /// Every chosen value from the start of the log.
     chosen: Slots<Value>,
     missing: Option<Missing>,
+    /// How long an answer is waited for at present, and at least and at most.
     patience: Span,
+    bounds: (Span, Span),
 }
 
 impl Librarian {
-    /// An empty library.
+    /// An empty library. An answer is waited for `least` at first, and at most for 8 times that, or for as long as
+    /// the `slowest` may take.
     #[must_use]
-    pub const fn new(patience: Span) -> Self {
+    pub fn new(least: Span, slowest: Span) -> Self {
         Self {
             chosen: Slots::starting_at(Slot(0)),
             missing: None,
-            patience,
+            patience: least,
+            bounds: (least, least.backed_off(u32::MAX).max(slowest)),
         }
     }
 
@@ -89,14 +96,28 @@ impl Librarian {
         self.fetch().map(|fetch| fetch.source)
     }
 
+    /// What was asked for has come. Unless it was asked for again, that says how long answers take.
+    pub fn measure(&mut self, now: Mono) {
+        if let Some(once) = self.fetch().filter(|fetch| fetch.failures == 0) {
+            self.wait_twice(now - once.asked_at);
+        }
+    }
+
+    fn wait_twice(&mut self, span: Span) {
+        let (least, most) = self.bounds;
+        self.patience = Span(span.0.saturating_mul(2)).clamp(least, most);
+    }
+
     /// Goes on asking this source, which has just answered.
     pub fn stay(&mut self, source: NodeId, now: Mono) {
+        self.measure(now);
         let from = self.end();
         if let Some(missing) = &mut self.missing {
             missing.teller = source;
             missing.fetch = Some(Fetch {
                 source,
                 from,
+                asked_at: now,
                 again_at: now + self.patience,
                 failures: 0,
             });
@@ -189,7 +210,7 @@ impl Librarian {
         probe: &mut impl Probe,
     ) -> Option<NodeId> {
         let from = self.end();
-        let missing = self.missing.as_mut()?;
+        let missing = self.missing?;
         let source = match missing.fetch {
             Some(fetch) if now < fetch.again_at => return None,
             Some(fetch) if !probe.flip(Bug::CatchupSourceNeverRotates, true, false) => fetch.source,
@@ -200,18 +221,19 @@ impl Librarian {
             None => missing.teller,
         };
         let failures = missing.fetch.map_or(0, |fetch| fetch.failures + 1);
-        let again = failures > 0;
-        let patience = if probe.flip(Bug::QuestionsPileUp, false, again) {
-            self.patience
-        } else {
-            self.patience.backed_off(failures)
-        };
-        missing.fetch = Some(Fetch {
+        // Once may be a loss.
+        let twice = failures > 0 && failures % 2 == 0;
+        if probe.flip(Bug::QuestionsPileUp, twice, false) {
+            self.wait_twice(self.patience);
+        }
+        let fetch = Some(Fetch {
             source,
             from,
-            again_at: now + patience,
+            asked_at: now,
+            again_at: now + self.patience,
             failures,
         });
+        self.missing = Some(Missing { fetch, ..missing });
         Some(source)
     }
 
@@ -237,13 +259,17 @@ mod tests {
     use super::*;
     use crate::probe::Full;
 
+    fn empty() -> Librarian {
+        Librarian::new(Span(5), Span(5))
+    }
+
     fn value(length: usize) -> Value {
         Value(vec![7; length].into())
     }
 
     #[test]
     fn a_page_is_bounded_and_never_empty_for_nothing() {
-        let (mut librarian, mut probe) = (Librarian::new(Span(5)), Full::default());
+        let (mut librarian, mut probe) = (empty(), Full::default());
         for slot in 0..4 {
             librarian.push(Slot(slot), value(100), &mut probe);
         }
@@ -259,7 +285,7 @@ mod tests {
 
     #[test]
     fn a_source_that_does_not_answer_is_left_for_the_next() {
-        let (mut librarian, mut probe) = (Librarian::new(Span(5)), Full::default());
+        let (mut librarian, mut probe) = (empty(), Full::default());
         let peers = [NodeId(1), NodeId(2)];
         librarian.hear_of(Slot(3), NodeId(2));
         let mut ask = |now| librarian.ask(Mono(now), peers.into_iter(), &mut probe);
@@ -274,7 +300,7 @@ mod tests {
 
     #[test]
     fn who_told_of_what_is_here_by_now_is_not_asked_for_more() {
-        let (mut librarian, mut probe) = (Librarian::new(Span(5)), Full::default());
+        let (mut librarian, mut probe) = (empty(), Full::default());
         librarian.hear_of(Slot(1), NodeId(1));
         assert_eq!(librarian.target(), Slot(1));
         librarian.push(Slot(0), Value::noop(), &mut probe);
@@ -292,7 +318,7 @@ mod tests {
 
     #[test]
     fn questions_that_nobody_answers_come_later_and_later() {
-        let (mut librarian, mut probe) = (Librarian::new(Span(5)), Full::default());
+        let (mut librarian, mut probe) = (empty(), Full::default());
         librarian.hear_of(Slot(3), NodeId(1));
         let mut ask = |now| librarian.ask(Mono(now), [NodeId(1)].into_iter(), &mut probe);
         let asked: Vec<_> = (0..200).filter(|now| ask(*now).is_some()).collect();
@@ -300,8 +326,28 @@ mod tests {
     }
 
     #[test]
+    fn answers_that_are_slow_are_waited_for_from_then_on() {
+        let (mut librarian, mut probe) = (Librarian::new(Span(5), Span(1000)), Full::default());
+        librarian.hear_of(Slot(9), NodeId(1));
+        let mut now = 0;
+        let mut questions = |takes| {
+            let ask = |now: &u64| {
+                let source = librarian.ask(Mono(*now), [NodeId(1)].into_iter(), &mut probe);
+                source.is_some()
+            };
+            let asked = (now..now + takes).filter(ask).count();
+            now += takes;
+            librarian.measure(Mono(now));
+            librarian.answered(NodeId(1), true);
+            asked
+        };
+        assert_eq!([400; 4].map(&mut questions), [11, 3, 2, 2]);
+        assert_eq!([1, 6].map(questions), [1, 2], "quick ones are not");
+    }
+
+    #[test]
     fn a_source_that_has_more_is_asked_on() {
-        let (mut librarian, mut probe) = (Librarian::new(Span(5)), Full::default());
+        let (mut librarian, mut probe) = (empty(), Full::default());
         let peers = [NodeId(1), NodeId(2)];
         librarian.hear_of(Slot(9), NodeId(2));
         let mut ask = |librarian: &mut Librarian, now| {
@@ -318,6 +364,6 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract ChosenPrefixIsContiguous")]
     fn a_hole_breaks_a_contract() {
-        Librarian::new(Span(5)).push(Slot(1), Value::noop(), &mut Full::default());
+        empty().push(Slot(1), Value::noop(), &mut Full::default());
     }
 }

@@ -92,6 +92,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/liveness/slow-follower.toml"),
     ),
     (
+        "liveness/slow-pages",
+        include_str!("../../library/liveness/slow-pages.toml"),
+    ),
+    (
         "liveness/slow-promises",
         include_str!("../../library/liveness/slow-promises.toml"),
     ),

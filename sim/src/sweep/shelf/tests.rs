@@ -229,6 +229,7 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
         "liveness/overload",
         "liveness/overload-slow-syncs",
         "liveness/slow-disks",
+        "liveness/slow-pages",
         "liveness/slowest-disks",
         "liveness/snapshots-under-load",
         "safety/stalled-leader-cut-off",
