@@ -14,7 +14,7 @@ use crate::plan::{
     Mix, Network, Plan, Step, Timed, Verb, When, Workload, timeline,
 };
 use crate::scenario::asking::Ending;
-use crate::scenario::check::{ELECTION, EVENTS, HEARTBEAT};
+use crate::scenario::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
 use crate::scenario::fault::Outside;
 use crate::scenario::form::{Maybe, MixForm, WorkloadForm};
 use crate::scenario::model::{Condition, Expect, Scenario, Verb as Asked, When as Moment};
@@ -22,8 +22,6 @@ use crate::scenario::units::{Count, Size, Unit};
 use crate::scenario::value::{Choice, PerReplica, Ranged, Shape};
 use crate::scenario::verbs::HealWhat;
 use crate::time::{Instant, Span};
-
-const SECTOR: i64 = 512;
 
 /// The plan that this seed draws from a scenario. The same scenario and seed give the same plan, on
 /// every machine.
@@ -149,14 +147,14 @@ fn knobs(scenario: &Scenario, dice: &mut Dice) -> Knobs {
         Span(HEARTBEAT.unsigned_abs().min(election_timeout.0.0 / 3)),
         dice,
     );
-    let mut sectors = |value: &Maybe<Ranged<Size>>, place, default: u32| {
+    let mut blocks = |value: &Maybe<Ranged<Size>>, place, default: u32| {
         let bytes = value.as_ref().map_or(i64::from(default), |value| {
-            dice.at(place, 0).multiple(value.get_ref(), SECTOR)
+            dice.at(place, 0).multiple(value.get_ref(), SEGMENT_UNIT)
         });
         u32::try_from(bytes).expect("a checked segment fits")
     };
-    let segment = sectors(&engine.segment, Place::Segment, defaults.segment);
-    let segment_after_restart = sectors(
+    let segment = blocks(&engine.segment, Place::Segment, defaults.segment);
+    let segment_after_restart = blocks(
         &engine.segment_after_restart,
         Place::SegmentAfterRestart,
         defaults.segment_after_restart,

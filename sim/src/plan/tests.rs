@@ -42,7 +42,7 @@ fn holds(plan: &Plan) {
         knobs.heartbeat.0 * 2 <= knobs.election_timeout.0.0
             && knobs.election_timeout.0 <= knobs.election_timeout.1
     );
-    assert!(knobs.segment.is_multiple_of(512) && knobs.segment >= 4096 && knobs.retransmit.0 > 0);
+    assert!(knobs.segment.is_multiple_of(4096) && knobs.segment >= 4096 && knobs.retransmit.0 > 0);
     assert_eq!(plan.clocks.len(), usize::from(plan.cluster.replicas));
     assert!(plan.heal.core.len() > usize::from(plan.cluster.replicas) / 2);
     assert!(Instant(plan.heal.at.0) + plan.heal.progress_within <= plan.end.time);

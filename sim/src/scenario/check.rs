@@ -17,6 +17,8 @@ use crate::scenario::vain;
 use crate::scenario::value::{PerReplica, Ranged};
 use crate::scenario::workload::{self, OPERATIONS_MAX};
 
+/// A segment has a multiple of so many bytes: of the largest block that a disk writes as one.
+pub const SEGMENT_UNIT: i64 = 4 << 10;
 /// The heartbeat when a scenario names none, in nanoseconds; less where the election timeout is
 /// short.
 pub const HEARTBEAT: i64 = 25_000_000;
@@ -244,15 +246,17 @@ fn length(file: &FileForm, problems: &mut Vec<Problem>) {
 
 fn settings(file: &FileForm, problems: &mut Vec<Problem>) {
     let (engine, cluster) = (&file.engine, &file.cluster);
-    if let Some(segment) = &engine.segment {
-        let whole = |(low, high): &(i64, i64)| low % 512 == 0 && high % 512 == 0;
-        if !segment.get_ref().options().iter().all(whole) {
-            let near = show::<Size>(segment.get_ref().min() / 512 * 512 + 512);
+    let segments = [&engine.segment, &engine.segment_after_restart];
+    for segment in segments.into_iter().flatten() {
+        let options = segment.get_ref().options();
+        let mut ends = options.iter().flat_map(|(low, high)| [low, high]);
+        if let Some(odd) = ends.find(|bytes| *bytes % SEGMENT_UNIT != 0) {
+            let near = show::<Size>((odd / SEGMENT_UNIT + 1).saturating_mul(SEGMENT_UNIT));
             problems.push(Problem::at(
                 segment.span(),
-                "a segment that is no whole number of sectors",
-                "not a multiple of 512",
-                format!("write a multiple of 512 bytes, such as \"{near}\""),
+                "a segment that is no whole number of blocks",
+                "not a multiple of 4KiB",
+                format!("write a multiple of 4KiB, such as \"{near}\""),
             ));
         }
     }

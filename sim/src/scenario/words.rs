@@ -290,7 +290,11 @@ static ENGINE: Table = Table {
             "1 to 1,048,576 records wait for a disk",
         ),
         bounded(
-            key("segment", SIZE, "bytes of a log segment, a multiple of 512"),
+            key(
+                "segment",
+                SIZE,
+                "bytes of a log segment, a multiple of 4KiB",
+            ),
             4 << 10,
             16 << 20,
             "a segment has 4KiB to 16MiB",
