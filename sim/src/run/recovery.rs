@@ -143,7 +143,7 @@ impl<J: Judge> Run<J> {
             RECOVERY_TIME,
             format!(
                 "after the heal a client waits too long for its first answer, whatever else \
-                 happens: {} (at most {within})",
+                 happens: {} (`heal.first-answer-within` is {within})",
                 longest.join(", ")
             ),
         ))
