@@ -6,12 +6,21 @@ use crate::ids::Node;
 use crate::trace::event::{BallotPair, Event, Fact};
 use crate::trace::shown::Shown;
 
+/// What a replica does that does not follow.
+#[derive(Clone, Copy, Debug)]
+enum Role {
+    Campaigns,
+    Leads,
+}
+
 /// A replica.
 #[derive(Clone, Default, Debug)]
 struct Portrait {
     life: Option<&'static str>,
     boot: u64,
-    role: Option<(&'static str, BallotPair)>,
+    role: Option<(Role, BallotPair)>,
+    /// The role was seen in messages, where its end does not show.
+    is_inferred: bool,
     promised: Option<BallotPair>,
     /// The newest vote.
     voted: Option<(u64, BallotPair)>,
@@ -75,9 +84,6 @@ impl Portraits {
         let it = self.0.get(usize::from(node.0)).cloned();
         let it = it.unwrap_or_default();
         let slot = |slot: Option<u64>| slot.map_or_else(String::new, |slot| slot.to_string());
-        let role = it
-            .role
-            .map(|(does, ballot)| format!("{does} at {}", Shown(ballot)));
         let promised = it.promised.map(|ballot| Shown(ballot).to_string());
         let vote = it
             .voted
@@ -85,7 +91,7 @@ impl Portraits {
         [
             it.life.unwrap_or("down").to_owned(),
             it.boot.to_string(),
-            role.unwrap_or_else(|| "follows".to_owned()),
+            it.role().unwrap_or_else(|| "follows".to_owned()),
             promised.unwrap_or_default(),
             vote.unwrap_or_default(),
             slot(it.chosen),
@@ -95,11 +101,8 @@ impl Portraits {
 
     /// Roles were seen in messages, where no end of one shows: each is called the last that was seen.
     pub fn were_inferred(&mut self) {
-        for (does, _) in self.0.iter_mut().filter_map(|it| it.role.as_mut()) {
-            *does = match *does {
-                "leads" => "last led",
-                _ => "last campaigned",
-            };
+        for portrait in &mut self.0 {
+            portrait.is_inferred = true;
         }
     }
 
@@ -113,6 +116,17 @@ impl Portraits {
 }
 
 impl Portrait {
+    fn role(&self) -> Option<String> {
+        let (role, ballot) = self.role?;
+        let does = match (role, self.is_inferred) {
+            (Role::Campaigns, false) => "campaigns",
+            (Role::Campaigns, true) => "last campaigned",
+            (Role::Leads, false) => "leads",
+            (Role::Leads, true) => "last led",
+        };
+        Some(format!("{does} at {}", Shown(ballot)))
+    }
+
     fn says(&mut self, fact: &Fact) {
         match *fact {
             Fact::Recovered {
@@ -126,15 +140,15 @@ impl Portrait {
             Fact::Promised(ballot) => {
                 self.promised = Some(ballot);
                 // Whoever promises to follow a higher one has given up its own.
-                if matches!(self.role, Some(("campaigns", own)) if own < ballot) {
+                if matches!(self.role, Some((Role::Campaigns, own)) if own < ballot) {
                     self.role = None;
                 }
             }
             Fact::Voted { slot, ballot, .. } => {
                 self.voted = self.voted.max(Some((slot, ballot)));
             }
-            Fact::Campaigned(ballot) => self.role = Some(("campaigns", ballot)),
-            Fact::Led(ballot) => self.role = Some(("leads", ballot)),
+            Fact::Campaigned(ballot) => self.role = Some((Role::Campaigns, ballot)),
+            Fact::Led(ballot) => self.role = Some((Role::Leads, ballot)),
             Fact::SteppedDown(_) => self.role = None,
             Fact::Chosen { slot, .. } => self.chosen = self.chosen.max(Some(slot)),
             Fact::Applied { slot, .. } => self.applied = self.applied.max(Some(slot)),
@@ -155,8 +169,8 @@ impl Portrait {
 impl Display for Portrait {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{}, boot {}", self.life.unwrap_or("down"), self.boot)?;
-        if let Some((does, ballot)) = self.role {
-            write!(f, ", {does} at {}", Shown(ballot))?;
+        if let Some(role) = self.role() {
+            write!(f, ", {role}")?;
         }
         if let Some(promised) = self.promised {
             write!(f, ", promised {}", Shown(promised))?;
