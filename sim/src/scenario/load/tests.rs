@@ -276,22 +276,6 @@ fn heartbeats_fit_the_election_timeout() {
 }
 
 #[test]
-fn segments_are_whole_blocks() {
-    says(
-        &errors("[workload]\n[engine]\nsegment = \"5000B\"\n"),
-        &["not a multiple of 4KiB", "\"8KiB\""],
-    );
-    says(
-        &errors("[workload]\n[engine]\nsegment-after-restart = \"4KiB..9KiB\"\n"),
-        &["not a multiple of 4KiB", "\"12KiB\""],
-    );
-    says(
-        &errors("[workload]\n[engine]\nsegment = \"1KiB\"\n"),
-        &["1KiB is out of bounds"],
-    );
-}
-
-#[test]
 fn unknown_replicas_and_clients() {
     says(
         &errors("[workload]\n[[step]]\nkill = \"r4\"\n"),

@@ -291,3 +291,19 @@ fn what_takes_no_time_is_refused() {
         says(&message, &["out of bounds", "x.toml:6:", help]);
     }
 }
+
+#[test]
+fn segments_are_whole_blocks() {
+    says(
+        &errors("[workload]\n[engine]\nsegment = \"5000B\"\n"),
+        &["not a multiple of 4KiB", "\"8KiB\""],
+    );
+    says(
+        &errors("[workload]\n[engine]\nsegment-after-restart = \"4KiB..9KiB\"\n"),
+        &["not a multiple of 4KiB", "\"12KiB\""],
+    );
+    says(
+        &errors("[workload]\n[engine]\nsegment = \"1KiB\"\n"),
+        &["1KiB is out of bounds"],
+    );
+}
