@@ -123,7 +123,7 @@ fn a_cluster_that_recovers_late_fails_and_one_within_its_bound_does_not() {
         ("liveness", Some("recovery-time"))
     );
     let message = late.message.expect("it says why");
-    assert!(message.ends_with("(at most 1s)"), "{message}");
+    assert!(message.ends_with("within` is 1s)"), "{message}");
     assert_eq!(message.matches(", ").count(), 4, "{message}");
 
     let patient = record(&ALWAYS, 1, Span::from_secs(2));
