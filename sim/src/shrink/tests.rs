@@ -66,7 +66,7 @@ fn repro(bug: Option<&str>) -> Repro {
     }
 }
 
-const SEED: u64 = 5;
+const SEED: u64 = 1;
 
 fn plan() -> Plan {
     let scenario =
