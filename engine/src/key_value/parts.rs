@@ -11,7 +11,11 @@ const MOST: usize = 64;
 /// Entries in order of their keys' hashes, which are quickly compared, and then of the keys: nobody gains by
 /// keys that collide.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Parts(Vec<Part>);
+pub(super) struct Parts {
+    all: Vec<Part>,
+    /// By the highest byte, which is all that some dozen parts differ in.
+    hints: Hints<7>,
+}
 
 #[derive(Clone, Debug, Default)]
 struct Part {
@@ -25,12 +29,35 @@ struct Part {
 struct Pairs {
     hashes: Vec<u64>,
     all: Vec<Entry>,
+    /// The highest bytes are alike within a part, and the lowest tell little.
+    hints: Hints<4>,
+}
+
+/// By one byte of a hash, the place at which the last change with that byte was made. It is checked, and mostly
+/// spares a search, in which each look waits for the one before.
+#[derive(Clone, Debug)]
+struct Hints<const BYTE: usize>([u8; 256]);
+
+impl<const BYTE: usize> Default for Hints<BYTE> {
+    fn default() -> Self {
+        Self([0; 256])
+    }
+}
+
+impl<const BYTE: usize> Hints<BYTE> {
+    fn of(&self, hash: u64) -> usize {
+        self.0[usize::from(hash.to_le_bytes()[BYTE])].into()
+    }
+
+    fn note(&mut self, hash: u64, place: usize) {
+        self.0[usize::from(hash.to_le_bytes()[BYTE])] = place as u8;
+    }
 }
 
 impl Parts {
     /// The entry of a key, which has this hash.
     pub(super) fn get(&self, hash: u64, key: &[u8]) -> Option<&Entry> {
-        let pairs = &self.0[part_of(&self.0, hash)?].pairs;
+        let pairs = &self.all[self.part_of(hash)?].pairs;
         let at = pairs.find(hash, key).ok()?;
         Some(&pairs.all[at])
     }
@@ -38,11 +65,11 @@ impl Parts {
     /// The entry of a key, which is made where there is none.
     #[inline]
     pub(super) fn entry(&mut self, hash: u64, key: &[u8]) -> &mut Entry {
-        let parts = &mut self.0;
-        let mut part = part_of(parts, hash).unwrap_or_else(|| {
-            parts.push(Part::default());
+        let mut part = self.part_of(hash).unwrap_or_else(|| {
+            self.all.push(Part::default());
             0
         });
+        let parts = &mut self.all;
         let at = parts[part].pairs.find(hash, key).unwrap_or_else(|mut at| {
             if parts[part].pairs.all.len() >= MOST
                 && let Some(upper) = parts[part].split()
@@ -60,14 +87,17 @@ impl Parts {
             pairs.all.insert(at, Entry::new(key));
             at
         });
-        &mut Arc::make_mut(&mut parts[part].pairs).all[at]
+        self.hints.note(hash, part);
+        let pairs = Arc::make_mut(&mut parts[part].pairs);
+        pairs.hints.note(hash, at);
+        &mut pairs.all[at]
     }
 
     /// Takes the entry of a key out.
     pub(super) fn remove(&mut self, hash: u64, key: &[u8]) -> Option<Entry> {
-        let part = part_of(&self.0, hash)?;
-        let at = self.0[part].pairs.find(hash, key).ok()?;
-        let parts = &mut self.0;
+        let part = self.part_of(hash)?;
+        let parts = &mut self.all;
+        let at = parts[part].pairs.find(hash, key).ok()?;
         let pairs = Arc::make_mut(&mut parts[part].pairs);
         pairs.hashes.remove(at);
         let gone = pairs.all.remove(at);
@@ -82,17 +112,29 @@ impl Parts {
 
     /// How many parts there are.
     pub(super) fn len(&self) -> usize {
-        self.0.len()
+        self.all.len()
     }
 
     /// The entries of a part; none behind the last.
     pub(super) fn part(&self, number: usize) -> &[Entry] {
-        self.0.get(number).map_or(&[], |part| &part.pairs.all)
+        self.all.get(number).map_or(&[], |part| &part.pairs.all)
     }
 
     /// All entries, in order.
     fn iter(&self) -> impl Iterator<Item = &Entry> {
-        self.0.iter().flat_map(|part| &part.pairs.all)
+        self.all.iter().flat_map(|part| &part.pairs.all)
+    }
+
+    /// The part that a hash belongs to; none when there are no parts.
+    fn part_of(&self, hash: u64) -> Option<usize> {
+        let reaches = |part: &Part| part.first <= hash;
+        let hinted = self.hints.of(hash);
+        if self.all.get(hinted).is_some_and(reaches)
+            && !self.all.get(hinted + 1).is_some_and(reaches)
+        {
+            return Some(hinted);
+        }
+        self.all.partition_point(reaches).checked_sub(1)
     }
 }
 
@@ -118,6 +160,7 @@ impl Part {
         let upper = Pairs {
             hashes: pairs.hashes.split_off(at),
             all: pairs.all.split_off(at),
+            hints: Hints::default(),
         };
         Some(Self {
             first,
@@ -129,6 +172,10 @@ impl Part {
 impl Pairs {
     /// Where a key is, or where it belongs.
     fn find(&self, hash: u64, key: &[u8]) -> Result<usize, usize> {
+        let hinted = self.hints.of(hash);
+        if self.hashes.get(hinted) == Some(&hash) && self.all[hinted].key() == key {
+            return Ok(hinted);
+        }
         let at = self.hashes.partition_point(|other| *other < hash);
         if self.hashes.get(at) != Some(&hash) {
             return Err(at);
@@ -143,13 +190,6 @@ impl Pairs {
     }
 }
 
-/// The part that a hash belongs to; none when there are no parts.
-fn part_of(parts: &[Part], hash: u64) -> Option<usize> {
-    parts
-        .partition_point(|part| part.first <= hash)
-        .checked_sub(1)
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
@@ -159,9 +199,9 @@ mod tests {
 
     /// Keys by their hashes, and parts that may be cut anywhere.
     fn is_sound(parts: &Parts) -> bool {
-        let in_place = parts.0.iter().enumerate().all(|(at, part)| {
-            let next = parts.0.get(at + 1).map_or(u64::MAX, |next| next.first);
-            let Pairs { hashes, all } = &*part.pairs;
+        let in_place = parts.all.iter().enumerate().all(|(at, part)| {
+            let next = parts.all.get(at + 1).map_or(u64::MAX, |next| next.first);
+            let Pairs { hashes, all, .. } = &*part.pairs;
             (at > 0 || part.first == 0)
                 && !all.is_empty()
                 && hashes.len() == all.len()
@@ -171,7 +211,7 @@ mod tests {
     }
 
     fn keys(parts: &Parts) -> impl Iterator<Item = (u64, &[u8])> {
-        let hashes = parts.0.iter().flat_map(|part| &part.pairs.hashes);
+        let hashes = parts.all.iter().flat_map(|part| &part.pairs.hashes);
         hashes.copied().zip(parts.iter().map(Entry::key))
     }
 
@@ -209,7 +249,7 @@ mod tests {
         let copy = parts.clone();
         parts.entry(500, b"x").hash = 1;
         assert_eq!(copy.get(500, b"x").map(|entry| entry.hash), Some(0));
-        let mut both = parts.0.iter().zip(&copy.0);
+        let mut both = parts.all.iter().zip(&copy.all);
         let apart = both
             .by_ref()
             .filter(|(one, other)| !Arc::ptr_eq(&one.pairs, &other.pairs));
