@@ -8,6 +8,32 @@
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
+use crate::ids::{NodeId, Sequence, Slot};
+
+/// What things are sorted by.
+pub trait Key: Copy + Ord {
+    /// Keys are in the order of these.
+    fn number(self) -> u64;
+}
+
+impl Key for Slot {
+    fn number(self) -> u64 {
+        self.0
+    }
+}
+
+impl Key for Sequence {
+    fn number(self) -> u64 {
+        self.0
+    }
+}
+
+impl Key for NodeId {
+    fn number(self) -> u64 {
+        self.0.into()
+    }
+}
+
 /// Things by key, in order of the key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Sorted<K, T> {
@@ -47,7 +73,7 @@ impl<K, T> Sorted<K, T> {
     }
 }
 
-impl<K: Ord + Copy, T> Sorted<K, T> {
+impl<K: Key, T> Sorted<K, T> {
     /// The thing of a key.
     #[must_use]
     pub fn get(&self, key: K) -> Option<&T> {
@@ -155,8 +181,21 @@ impl<K: Ord + Copy, T> Sorted<K, T> {
         match self.entries.back().map(|(last, _)| key.cmp(last)) {
             None | Some(Ordering::Greater) => Err(end),
             Some(Ordering::Equal) => Ok(end - 1),
-            Some(Ordering::Less) => self.entries.binary_search_by_key(&key, |(key, _)| *key),
+            Some(Ordering::Less) => self.search(key),
         }
+    }
+
+    /// The same for a key before the last. Mostly none is left out, and its number says where it is.
+    #[inline]
+    fn search(&self, key: K) -> Result<usize, usize> {
+        let Some(behind) = key.number().checked_sub(self.entries[0].0.number()) else {
+            return Err(0);
+        };
+        let at = usize::try_from(behind).unwrap_or(usize::MAX);
+        if self.entries.get(at).is_some_and(|(there, _)| *there == key) {
+            return Ok(at);
+        }
+        self.entries.binary_search_by_key(&key, |(key, _)| *key)
     }
 }
 
@@ -170,10 +209,11 @@ mod tests {
     proptest! {
         #[test]
         fn it_does_what_a_map_does(
-            steps in prop::collection::vec((0u8..6, 0u8..12, any::<u8>()), 0..80),
+            steps in prop::collection::vec((0u8..6, 0u64..12, any::<u8>()), 0..80),
         ) {
             let (mut sorted, mut map) = (Sorted::new(), BTreeMap::new());
             for (what, key, thing) in steps {
+                let key = Slot(key);
                 match what {
                     0 | 1 => prop_assert_eq!(sorted.insert(key, thing), map.insert(key, thing)),
                     2 => prop_assert_eq!(sorted.remove(key), map.remove(&key)),
