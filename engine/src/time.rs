@@ -19,6 +19,12 @@ impl Span {
         Self(us * 1_000)
     }
 
+    /// Twice as long, or as long as a span can be.
+    #[must_use]
+    pub const fn twice(self) -> Self {
+        Self(self.0.saturating_mul(2))
+    }
+
     /// How long to wait after so many attempts in vain: twice as long after each second one, and 8 times at
     /// most. Where messages are slow, more of them make it worse.
     #[must_use]

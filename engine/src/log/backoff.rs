@@ -16,7 +16,7 @@ pub(crate) struct Backoff {
 impl Backoff {
     /// An attempt failed: wait, longer than the last time.
     pub(crate) fn wait(&mut self, now: Mono) {
-        self.last = Span(self.last.0.saturating_mul(2).clamp(FIRST.0, LONGEST.0));
+        self.last = self.last.twice().clamp(FIRST, LONGEST);
         self.until = Some(now + self.last);
     }
 

@@ -105,7 +105,7 @@ impl Librarian {
 
     fn wait_twice(&mut self, span: Span) {
         let (least, most) = self.bounds;
-        self.patience = Span(span.0.saturating_mul(2)).clamp(least, most);
+        self.patience = span.twice().clamp(least, most);
     }
 
     /// Goes on asking this source, which has just answered.

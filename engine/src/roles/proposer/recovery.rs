@@ -11,7 +11,7 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::time::{Mono, Span};
+use crate::time::Mono;
 
 /// What a promise says of a slot, for people.
 fn reported((chosen, ballot): (bool, Ballot)) -> String {
@@ -102,8 +102,7 @@ impl Proposer {
             return Progress::Nothing;
         }
         if !own {
-            let twice = Span((now - since).0.saturating_mul(2));
-            recovery.pace = twice.clamp(shortest, longest);
+            recovery.pace = (now - since).twice().clamp(shortest, longest);
         }
         for vote in votes {
             if own {

@@ -8,7 +8,7 @@ use crate::contract;
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::probe::Probe;
 use crate::sorted::Sorted;
-use crate::time::{Mono, Span};
+use crate::time::Mono;
 
 impl Proposer {
     /// Keeps a value that phase 1 brought back until the window has a place for it.
@@ -101,8 +101,8 @@ impl Proposer {
         if let Phase::Leading(lead) = &mut self.phase {
             let settled = lead.in_flight.remove(slot);
             if let Some(once) = settled.filter(|proposal| proposal.sent == proposal.since) {
-                let took = Span((now - once.since).0.saturating_mul(2));
-                lead.pace = took.clamp(self.resend, self.resend_max);
+                let took = now - once.since;
+                lead.pace = took.twice().clamp(self.resend, self.resend_max);
                 let soon = now + lead.pace;
                 let earlier = lead.in_flight.iter_mut().map(|(_, proposal)| proposal);
                 for overtaken in earlier.take_while(|proposal| proposal.since < once.since) {
@@ -170,8 +170,7 @@ impl Proposer {
                 proposal.resend_at = now + age.min(longest);
                 proposal.sent = now;
                 // It takes at least as long as this one has waited.
-                let twice = Span(age.0.saturating_mul(2));
-                lead.pace = lead.pace.max(twice).min(longest);
+                lead.pace = lead.pace.max(age.twice()).min(longest);
                 if probe.flip(Bug::NoAcceptRetransmit, true, false) {
                     overdue.push((slot, proposal.value.clone()));
                 }
