@@ -100,8 +100,9 @@ fn a_window_is_sent_again_to_who_has_answered_a_heartbeat_behind_it() {
 
 #[test]
 fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
-    let answers = |bug| {
+    let answers = |bug, lost| {
         let (mut replica, mut fx) = replica(bug);
+        replica.lost = lost;
         let leader = BALLOT.next_for(NodeId(1));
         replica.acceptor.on_prepare(leader, &mut replica.probe);
         replica.outbox = Outbox::new(leader);
@@ -115,8 +116,15 @@ fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
         values.filter(answered).collect::<Vec<_>>()
     };
     let until_the_disk_hangs: Vec<_> = (100..=4_900).step_by(100).collect();
-    assert_eq!(answers(None), until_the_disk_hangs);
-    assert_eq!(answers(Some(Bug::SilentUntilSynced)), []);
+    assert_eq!(answers(None, None), until_the_disk_hangs);
+    assert_eq!(answers(Some(Bug::SilentUntilSynced), None), []);
+    // Who cannot vote keeps no leader in office.
+    let lost = Lost {
+        at_most: BALLOT,
+        bound: None,
+        rewritten: Lsn(0),
+    };
+    assert_eq!(answers(None, Some(lost)), []);
 }
 
 #[test]

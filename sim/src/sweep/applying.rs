@@ -279,7 +279,6 @@ mod tests {
         let own = library.and_then(|library| library.get("safety/stale-read"));
         let mut own = own.unwrap_or_else(|error| panic!("{error}"));
         own.subject = Some("pairs".to_owned());
-        let why = lacking(&Pairs, None, &own).unwrap_or_default();
-        assert!(!why.contains("quorum"), "{why}");
+        assert_eq!(lacking(&Pairs, None, &own), None);
     }
 }
