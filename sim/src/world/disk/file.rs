@@ -125,7 +125,8 @@ impl File {
     }
 
     fn copied(&self, offset: u64, size: u64) -> Option<Bytes> {
-        let mut bytes = zeros(usize::try_from(size).expect("a file fits in memory"));
+        let length = usize::try_from(size).expect("a file fits in memory");
+        let mut bytes: Bytes = std::iter::repeat_n(0, length).collect();
         let buffer = Arc::get_mut(&mut bytes).expect("nobody else has it yet");
         // Behind the sectors that are held there are zeros alone, and they are there already.
         let held = (self.sectors.len() as u64 * SECTOR_BYTES)
@@ -580,15 +581,6 @@ fn torn(writes: &mut [(Stamp, bool)]) -> u32 {
         .chunk_by(|one, other| one.0 == other.0)
         .filter(|parts| parts.first().map(|part| part.1) != parts.last().map(|part| part.1));
     u32::try_from(parted.count()).unwrap_or(u32::MAX)
-}
-
-/// So many zeros. Most of what is read is the unused rest of a segment, so they are copied from a
-/// place that is at hand, and written once.
-fn zeros(size: usize) -> Bytes {
-    static ZEROS: [u8; 64 << 10] = [0; 64 << 10];
-    ZEROS
-        .get(..size)
-        .map_or_else(|| vec![0; size].into(), Bytes::from)
 }
 
 /// The sector and the byte in it.
