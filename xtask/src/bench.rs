@@ -10,6 +10,7 @@ use std::process::Command;
 use synod_reports::figure::Figure;
 use synod_sim::build::COMMIT;
 use synod_sim::sweep::bench::{alone, mix};
+use synod_sim::sweep::child::KEEPS_MEMORY;
 use synod_sim::sweep::pool::Place;
 use synod_sim::sweep::settings::Settings;
 use synod_sim::sweep::shelf;
@@ -88,11 +89,12 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     Ok(())
 }
 
-/// Builds what is handed out, and measures with it.
+/// Builds what is handed out, and measures with it in a process that is set up as a sweep's workers are.
 fn in_guided() -> Result<(), String> {
     let program = guided::build()?.join("xtask");
     let status = Command::new(&program)
         .args(std::env::args_os().skip(1))
+        .envs([KEEPS_MEMORY])
         .status()
         .map_err(|error| format!("{}: {error}", program.display()))?;
     if status.success() {

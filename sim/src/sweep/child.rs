@@ -15,6 +15,10 @@ use crate::sweep::settings::{Item, Settings};
 use crate::sweep::worker::{AFTER_A_DEATH, Said};
 use crate::vigil::STEP_OF;
 
+/// In the environment of a process that makes runs. Memory that one frees the next one needs: given back to the
+/// system in between, it costs a sixteenth of a sweep's time in page faults.
+pub const KEEPS_MEMORY: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "-1");
+
 /// What ended the wait for a worker's next line.
 pub enum Heard {
     /// It said this.
@@ -78,9 +82,7 @@ impl Child {
         }
         command
             .args(arguments)
-            // Memory that one run frees the next one needs: given back to the system in between, it costs
-            // a sixteenth of a sweep's time in page faults.
-            .env("MIMALLOC_PURGE_DELAY", "-1")
+            .envs([KEEPS_MEMORY])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());

@@ -16,6 +16,7 @@ use synod_sim::check::linearizability::search::{Ending, Remember, search};
 use synod_sim::history::input::{Format, Model, read};
 use synod_sim::history::recorded::History;
 use synod_sim::sweep::bench::alone::seconds_of;
+use synod_sim::sweep::child::KEEPS_MEMORY;
 use synod_sim::sweep::cost::peak_rss_of_this;
 
 /// Who is to decide a generated history.
@@ -162,6 +163,8 @@ impl Subject {
         for _ in 0..times {
             let mut command = Command::new(&program);
             command.args(["measure", self.name()]);
+            // `synod check` is no worker.
+            command.env_remove(KEEPS_MEMORY.0);
             if let Self::Folder(_, _, folder) = self {
                 command.arg(folder);
             }
