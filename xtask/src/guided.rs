@@ -11,6 +11,18 @@ use crate::cargo;
 /// Where both builds are, within cargo's folder for builds.
 const FOLDER: &str = "guided";
 
+/// An event runs through more code than the processor's cache holds. So what follows each other lies side by side
+/// (Newell and Pupyrev, "Improved basic block reordering", 2020), and what hardly ever runs lies elsewhere.
+const LAYOUT: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+    &[
+        "-Cllvm-args=-enable-ext-tsp-block-placement",
+        "-Cllvm-args=-enable-split-machine-functions",
+        "-Clink-arg=-Wl,-z,keep-text-section-prefix",
+    ]
+} else {
+    &[]
+};
+
 /// Builds the `synod` command and these chores, and says where they are.
 ///
 /// # Errors
@@ -22,7 +34,8 @@ pub fn build() -> Result<PathBuf, String> {
         .join(FOLDER);
     let (counts, profile) = (folder.join("counts"), folder.join("profile"));
     eprintln!("building what counts");
-    let program = compile(&folder.join("counting"), "generate", &counts)?.join("xtask");
+    let generate = format!("-Cprofile-generate={}", counts.display());
+    let program = compile(&folder.join("counting"), &["xtask"], &[&generate])?.join("xtask");
     // What has not changed since has nothing new to tell, and the last build is as good as another.
     if modified(&profile) < modified(&program) {
         if counts.exists() {
@@ -35,7 +48,9 @@ pub fn build() -> Result<PathBuf, String> {
         said(Command::new(merge).args(merged).args([&profile, &counts]))?;
     }
     eprintln!("building what is fast");
-    compile(&folder, "use", &profile)
+    let guided = format!("-Cprofile-use={}", profile.display());
+    let flags = [&[guided.as_str()], LAYOUT].concat();
+    compile(&folder, &["synod", "xtask"], &flags)
 }
 
 /// Whether this program was built here.
@@ -47,23 +62,21 @@ pub fn built_this() -> Result<bool, String> {
     Ok(program.components().any(|part| part.as_os_str() == FOLDER))
 }
 
-/// Builds into this folder, with what `-C profile-generate` or `-C profile-use` takes. A target is
-/// named, since flags are for build scripts and macros too where none is.
-fn compile(into: &Path, verb: &str, at: &Path) -> Result<PathBuf, String> {
+/// Builds these programs into this folder, with flags for the compiler. A target is named, since flags are
+/// for build scripts and macros too where none is.
+fn compile(into: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf, String> {
     let host = said(Command::new("rustc").args(["--print", "host-tuple"]))?;
     said(
         cargo::command()
             .args(["build", "--quiet", "--release", "--target", &host])
             .args(["--package", "synod-sim", "--package", "xtask"])
+            .args(programs.iter().flat_map(|program| ["--bin", program]))
             .arg("--target-dir")
             .arg(into)
             .env("CARGO_INCREMENTAL", "0")
             .env("CARGO_PROFILE_RELEASE_LTO", "fat")
             .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "1")
-            .env(
-                "CARGO_ENCODED_RUSTFLAGS",
-                format!("-Cprofile-{verb}={}", at.display()),
-            ),
+            .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")),
     )?;
     Ok(into.join(host).join("release"))
 }

@@ -60,9 +60,12 @@ pub const QUICK: Size = Size {
 };
 
 /// What a build that counts does, to be built once more for it: with other seeds than are measured.
+/// What it did far less of than of the rest would be built to be small, and not fast.
 pub const REHEARSAL: Size = Size {
     five: 700_000..700_020,
     mix: 700_000..700_300,
+    idle_seconds: WHOLE.idle_seconds,
+    commands: WHOLE.commands,
     ..QUICK
 };
 
