@@ -341,15 +341,11 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         self.incarnation = recovered.incarnation;
         self.damage = recovered.lost;
         out.push(Output::Ready);
-        self.replica = Some(Replica::new(
-            self.config.clone(),
-            self.entropy,
-            recovered,
-            machine,
-            probe,
-            now,
-            &mut self.effects,
-        ));
+        let config = self.config.clone();
+        let replica = Replica::unrecovered(config, self.entropy, &recovered, machine, probe, now);
+        // It is in its place first: a contract that fails while the log is applied leaves the probe to be asked.
+        let replica = self.replica.insert(replica);
+        replica.recover(recovered, now.mono, &mut self.effects);
     }
 
     fn halt(&mut self, halt: Halt, out: &mut impl Sink) {

@@ -9,6 +9,7 @@ use crate::codec::{message, request};
 use crate::command::Value;
 use crate::config::{Config, SECTOR};
 use crate::effects::Effects;
+use crate::fact::Fact;
 use crate::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId, Slot};
 use crate::io::{Input, Output, Outputs};
 use crate::key_value::{KeyValue, Operation, Returned};
@@ -647,4 +648,26 @@ fn a_disk_that_hangs_holds_a_bounded_number_of_votes() {
     assert_eq!(full, Some(backlog));
     let later = (most..2 * most).map(accept).last();
     assert_eq!(later, full);
+}
+
+#[test]
+fn a_panic_while_the_log_is_applied_leaves_the_probe() {
+    /// Panics at the first fact, which tells what was recovered.
+    #[derive(Clone, PartialEq, Debug)]
+    struct Fatal;
+    impl Probe for Fatal {
+        fn contracts(&self) -> bool {
+            false
+        }
+        fn fact(&mut self, fact: impl FnOnce() -> Fact) {
+            assert!(!matches!(fact(), Fact::Recovered { .. }));
+        }
+        fn flip_with(&mut self, _: Bug, honest: bool, _: impl FnOnce() -> bool) -> bool {
+            honest
+        }
+    }
+    let mut host = Host::new(config(0, 1), Fatal);
+    let boot = std::panic::AssertUnwindSafe(|| host.boot());
+    assert!(std::panic::catch_unwind(boot).is_err());
+    assert_eq!(host.node.probe(), &Fatal);
 }

@@ -122,9 +122,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         entropy: [u8; 32],
         recovered: Recovered,
         machine: M,
-        mut probe: P,
+        probe: P,
         now: Now,
         fx: &mut Effects,
+    ) -> Self {
+        let mut replica = Self::unrecovered(config, entropy, &recovered, machine, probe, now);
+        replica.recover(recovered, now.mono, fx);
+        replica
+    }
+
+    /// One that has its promise and its incarnation, and is still to [`recover`](Self::recover) the rest.
+    pub(crate) fn unrecovered(
+        config: Config,
+        entropy: [u8; 32],
+        recovered: &Recovered,
+        machine: M,
+        mut probe: P,
+        now: Now,
     ) -> Self {
         let mut dice = Dice::new(entropy);
         let salt = dice.between(Span(0), Span(u64::MAX - 1)).0;
@@ -132,7 +146,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let even = nodes % 2 == 0;
         let half = probe.flip(Bug::HalfIsAQuorum, false, even);
         let quorum = Quorum::majority(nodes);
-        let mut replica = Self {
+        Self {
             quorum: if half { quorum.one_short() } else { quorum },
             acceptor: Acceptor::default(),
             proposer: Proposer::new(&config, recovered.incarnation),
@@ -166,9 +180,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             incarnation: recovered.incarnation,
             config,
             probe,
-        };
-        replica.recover(recovered, now.mono, fx);
-        replica
+        }
     }
 
     /// A message came from a peer, and is [credible](Self::is_credible).

@@ -18,7 +18,7 @@ use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Takes the records in, and applies what they say is chosen.
-    pub(super) fn recover(&mut self, recovered: Recovered, now: Mono, fx: &mut Effects) {
+    pub(crate) fn recover(&mut self, recovered: Recovered, now: Mono, fx: &mut Effects) {
         let Recovered {
             promised,
             snapshot,
