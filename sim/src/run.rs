@@ -405,7 +405,7 @@ impl<J: Judge> Run<J> {
             Verdict::Pass => frozen.bug,
             _ => self.world.bug(),
         };
-        record.bug = spec.bug.as_ref().map(|_| bug);
+        record.bug = (spec.bug.is_some() && !self.uncounted).then_some(bug);
         let recorded = self.world.observer_mut().1.take();
         let (recorder, (teller, spacetime)) =
             recorded.map_or((None, (None, None)), |(one, two)| (Some(one), two));

@@ -138,6 +138,8 @@ pub(super) struct Run<J: Judge> {
     /// cannot pass.
     pub(super) doubt: Option<Failure>,
     pub(super) frozen: Option<Frozen>,
+    /// A process that panicked could not tell any more what the planted bug did in it.
+    pub(super) uncounted: bool,
 }
 
 /// The run goes on, or it is over.
@@ -167,6 +169,7 @@ impl<J: Judge> Run<J> {
             failure: None,
             doubt: None,
             frozen: None,
+            uncounted: false,
         }
     }
 
@@ -235,6 +238,7 @@ impl<J: Judge> Run<J> {
 
     /// The run has panicked. Who watched may have, too, and then nothing more is known.
     pub(super) fn panicked(&mut self, panic: &Caught) {
+        self.uncounted |= self.world.forget_the_torn();
         let failure = Failure::of_panic(panic);
         let weighed = caught(|| self.weighed(failure.clone()));
         self.failure = Some(weighed.unwrap_or(failure));
@@ -425,6 +429,7 @@ impl<J: Judge> Run<J> {
         act: impl FnOnce(&mut World<A>) -> T,
     ) -> Result<T, Failure> {
         let came = caught(|| act(fork));
+        self.uncounted |= came.is_err() && fork.forget_the_torn();
         self.world.count_audit(fork, before);
         came.map_err(|panic| {
             let failure = Failure::of_panic(&panic);

@@ -488,6 +488,11 @@ struct Broken {
 #[derive(Clone, Copy)]
 enum What {
     Panic(&'static str),
+    /// It panics, and does so again when it is asked anything then; in any boot, or in one that begins late.
+    Tear {
+        in_late_boot: bool,
+    },
+    Torn,
     Distrust,
     Quit,
     /// Sends to a replica that there is not.
@@ -521,6 +526,11 @@ impl Process for BrokenProcess {
         }
         match self.what {
             What::Panic(message) => panic!("{message}"),
+            What::Tear { in_late_boot } if in_late_boot && !self.begins_late => {}
+            What::Tear { .. } | What::Torn => {
+                self.what = What::Torn;
+                panic!("in the middle of a step");
+            }
             What::Fork { is_copy } => assert!(!is_copy, "a copy is another thing"),
             What::Distrust => out.push(Output::Halt {
                 reason: "a bad sector".to_owned(),
@@ -561,6 +571,11 @@ impl Process for BrokenProcess {
     }
 
     fn facts(&mut self, _: &mut Vec<Fact>) {}
+
+    fn bug(&self) -> (u64, u64) {
+        assert!(!matches!(self.what, What::Torn), "half of it is gone");
+        (0, 0)
+    }
 }
 
 impl Drop for BrokenProcess {
@@ -619,6 +634,30 @@ fn a_panic_and_a_broken_contract_are_told_apart() {
     );
     let [one, two] = [0, 1].map(|_| run_judged(&spec(testing::plan(3)), &PANICS, ()).record);
     assert!(one == two && one.events > 0 && one.digest.len() == 16);
+}
+
+#[test]
+fn a_process_that_a_panic_has_torn_does_not_hide_that_panic() {
+    const fn tears(after: u64, in_late_boot: bool) -> Broken {
+        let (after, what) = (Span::from_millis(after), What::Tear { in_late_boot });
+        Broken { after, what }
+    }
+    static IN_THE_RUN: Broken = tears(700, false);
+    static IN_AN_AUDIT: Broken = tears(1, true);
+    let spec = RunSpec {
+        bug: Some("any".to_owned()),
+        ..spec(testing::plan(3))
+    };
+    let fork = "in a fork where all lost their power: ";
+    for (subject, place) in [(&IN_THE_RUN, ""), (&IN_AN_AUDIT, fork)] {
+        let court = Court::new(3, None, Checks::Client, Jury::only([LAST_QUORUM_AUDIT]));
+        let record = run_judged(&spec, subject, court).record;
+        let message = record.message.unwrap_or_default();
+        let first = format!("{place}in the middle of a step (");
+        assert!(message.starts_with(&first), "{message}");
+        assert!(record.events > 0, "the run is told of as it was");
+        assert_eq!(record.bug, None, "what the bug did is not known");
+    }
 }
 
 #[test]

@@ -7,7 +7,8 @@ use synod_reports::record::{Operations, Service};
 use crate::choices::overrides::Override;
 use crate::history::operation::Action;
 use crate::ids::Node;
-use crate::subject::process::{Setup, Subject};
+use crate::panics::caught;
+use crate::subject::process::{Process, Setup, Subject};
 use crate::time::Instant;
 use crate::trace::event::{Outcome, Sent, Stamp};
 use crate::trace::observer::Observer;
@@ -164,6 +165,22 @@ impl<O: Observer> World<O> {
             .filter_map(|machine| machine.process.as_ref())
             .map(|process| process.bug());
         alive.fold(self.bug, |sum, bug| (sum.0 + bug.0, sum.1 + bug.1))
+    }
+
+    /// A step has panicked, and may have left its process so that it panics again when it is asked what all are
+    /// at the end. That would be told in the place of the first panic: such a process goes. Says whether one did.
+    pub fn forget_the_torn(&mut self) -> bool {
+        let is_torn = |process: &mut Box<dyn Process>| {
+            caught(|| (process.bug(), process.accounted_bytes())).is_err()
+        };
+        let mut any = false;
+        for machine in &mut self.machines {
+            if let Some(torn) = machine.process.take_if(is_torn) {
+                let _ = caught(|| drop(torn));
+                any = true;
+            }
+        }
+        any
     }
 
     /// From now on what the weather decides is kept, of messages and of disks.
