@@ -5,6 +5,9 @@ use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
+/// How the panic begins that ends a run at once when the subject asks for what no host can do.
+pub const MISUSE: &str = "port: ";
+
 /// A panic that was caught.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Caught {

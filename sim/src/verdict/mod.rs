@@ -14,8 +14,7 @@ use synod_reports::record::{Cells, Deliveries, Verdict};
 
 use crate::check::roster::Violation;
 use crate::ids::Node;
-use crate::panics::Caught;
-use crate::subject::process::MISUSE;
+use crate::panics::{Caught, MISUSE};
 use crate::trace::event::Sent;
 use crate::trace::observer::Observer;
 use crate::verdict::undecided::Undecided;
