@@ -475,6 +475,8 @@ mod aimed;
 #[cfg(test)]
 mod branching;
 #[cfg(test)]
+mod chained;
+#[cfg(test)]
 mod declared;
 #[cfg(test)]
 mod holding;

@@ -62,7 +62,7 @@ impl<J: Judge> Run<J> {
     }
 
     pub(super) fn catch_up(&mut self, end: Instant) -> Step {
-        let behind = self.world.behind(&self.core);
+        let behind = self.world.owing(&self.core);
         if behind.is_empty() {
             return self.lull(0);
         }

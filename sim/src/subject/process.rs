@@ -321,6 +321,12 @@ pub trait Subject: Sync {
         true
     }
 
+    /// Whether a replica that has no link to the leader catches up from others. If not, as in Raft, one of the
+    /// core may stay behind while a replica at the end of a chain leads.
+    fn catches_up_from_peers(&self) -> bool {
+        false
+    }
+
     /// Whether a replica tries to lead when it gets [`Input::Campaign`]. Scenarios can say `campaign`
     /// then.
     fn campaigns_when_asked(&self) -> bool {

@@ -8,6 +8,7 @@ use crate::choices::overrides::Override;
 use crate::history::operation::Action;
 use crate::ids::Node;
 use crate::panics::caught;
+use crate::scenario::fault::Outside;
 use crate::subject::process::{Process, Setup, Subject};
 use crate::time::Instant;
 use crate::trace::event::{Outcome, Sent, Stamp};
@@ -251,6 +252,30 @@ impl<O: Observer> World<O> {
             }
         }
         lacks
+    }
+
+    /// What these nodes lack after the heal, but for slots that they have nobody to get from.
+    #[must_use]
+    pub fn owing(&self, nodes: &[Node]) -> Vec<String> {
+        let owed = |node: &Node| {
+            let slots = if self.can_catch_up(*node) {
+                self.chosen
+            } else {
+                0
+            };
+            self.behind_of(&[*node], slots)
+        };
+        nodes.iter().flat_map(owed).collect()
+    }
+
+    /// Whether this replica has a link to somebody that its engine would catch up from. Who leads outside the core is
+    /// heard by a part of it only at the end of a chain.
+    fn can_catch_up(&self, node: Node) -> bool {
+        let is_linked = |leader: Node| self.network.is_open(node.0.into(), leader.0.into());
+        self.subject.catches_up_from_peers()
+            || !self.subject.has_leader()
+            || self.plan.heal.others != Outside::Chained
+            || self.roles.latest().is_none_or(is_linked)
     }
 
     /// A replica that asks to be woken now or before.

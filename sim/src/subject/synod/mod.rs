@@ -72,6 +72,10 @@ impl Subject for Synod {
         Facts::All
     }
 
+    fn catches_up_from_peers(&self) -> bool {
+        true
+    }
+
     fn campaigns_when_asked(&self) -> bool {
         true
     }

@@ -1,0 +1,124 @@
+//! Who has to catch up while a replica at the end of a chain leads.
+
+use synod_port::files::FileName;
+
+use super::*;
+use crate::glossary::names;
+use crate::ids::Node;
+use crate::plan::draw::draw;
+use crate::scenario::load::parse;
+use crate::subject::process::{Dialect, Facts, Input, Now, Output, Process, Reader};
+use crate::subject::synod::Synod;
+use crate::trace::event::Fact;
+
+/// r3 leads, and after the heal r1 alone hears it. One of the core has missed a part of the log by then.
+fn chain(laggard: &str) -> String {
+    format!(
+        r#"
+format = 1
+title = "t"
+why = "w"
+[workload]
+clients = 3
+operations = 100
+rate = "20/s"
+[[step]]
+expect = {{ leader = "any", within = "2s" }}
+[[step]]
+at = "1s"
+campaign = "r3"
+[[step]]
+at = "1500ms"
+lose = {{ to = "{laggard}", kind = "accept" }}
+[heal]
+at = "2s"
+core = ["r1", "r2"]
+others = "chained"
+"#
+    )
+}
+
+/// The engine, except that it never takes what it has asked for to catch up.
+struct Incurious {
+    from_peers: bool,
+}
+
+struct Replica(Box<dyn Process>);
+
+impl Process for Replica {
+    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        let kind = |bytes| Synod.reader().and_then(|reader| reader.kind_of(bytes));
+        match input {
+            Input::Message { bytes, .. } if kind(bytes) == Some("catch-up-reply") => {}
+            input => self.0.step(now, input, out),
+        }
+    }
+
+    fn deadline(&self) -> Option<u64> {
+        self.0.deadline()
+    }
+
+    fn fork(&self) -> Option<Box<dyn Process>> {
+        Some(Box::new(Self(self.0.fork()?)))
+    }
+
+    fn facts(&mut self, into: &mut Vec<Fact>) {
+        self.0.facts(into);
+    }
+}
+
+impl Subject for Incurious {
+    fn name(&self) -> &'static str {
+        "incurious"
+    }
+
+    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
+        Synod.format(setup, node)
+    }
+
+    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        Box::new(Replica(Synod.make(setup, node)))
+    }
+
+    fn dialect(&self) -> &'static dyn Dialect {
+        Synod.dialect()
+    }
+
+    fn quorums(&self, _: &Setup) -> Vec<Vec<Node>> {
+        Vec::new()
+    }
+
+    fn catches_up_from_peers(&self) -> bool {
+        self.from_peers
+    }
+
+    fn campaigns_when_asked(&self) -> bool {
+        true
+    }
+
+    fn tells_facts(&self) -> Facts {
+        Synod.tells_facts()
+    }
+
+    fn reader(&self) -> Option<&'static dyn Reader> {
+        Synod.reader()
+    }
+}
+
+/// Who is blamed for being behind.
+fn blamed(subject: &'static Incurious, laggard: &str) -> Vec<&'static str> {
+    let scenario = parse("chain", &chain(laggard), &[], &names()).expect("it is valid");
+    let spec = RunSpec::new(draw(&scenario, 0));
+    let message = run_on(&spec, subject).record.message.unwrap_or_default();
+    let is_behind = |node: &&str| message.contains(&format!("{node} has applied"));
+    let blamed: Vec<_> = ["r1", "r2"].into_iter().filter(is_behind).collect();
+    assert_eq!(message.is_empty(), blamed.is_empty(), "{message}");
+    blamed
+}
+
+#[test]
+fn who_has_no_link_to_the_leader_catches_up_only_if_the_subject_says_so() {
+    assert_eq!(blamed(&Incurious { from_peers: true }, "r2"), ["r2"]);
+    assert_eq!(blamed(&Incurious { from_peers: false }, "r2"), [""; 0]);
+    assert_eq!(blamed(&Incurious { from_peers: false }, "r1"), ["r1"]);
+}
