@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::escape::escape;
+use crate::known::is_among;
 use crate::summary::{Failure, ScenarioTotals, Summary};
 use crate::table::count;
 use crate::text::vacuity;
@@ -56,7 +57,7 @@ pub fn summary(summary: &Summary, again: &Again) -> String {
             escape(name),
             seconds.copied().unwrap_or_default(),
         );
-        let outcome = outcome(summary, totals, again);
+        let outcome = outcome(summary, name, totals, again);
         failed += usize::from(matches!(outcome, Some(("failure", _, _))));
         errors += usize::from(matches!(outcome, Some(("error", _, _))));
         match outcome {
@@ -102,6 +103,7 @@ pub fn summary(summary: &Summary, again: &Again) -> String {
 /// The element that a scenario's case holds, the failure that it is named after, and what it says.
 fn outcome<'a>(
     summary: &'a Summary,
+    scenario: &str,
     totals: &ScenarioTotals,
     again: &Again,
 ) -> Option<(&'static str, &'a Failure, String)> {
@@ -110,10 +112,8 @@ fn outcome<'a>(
             |failure: &'a Failure| Some((failure, *totals.failures.get(&failure.fingerprint)?));
         failures.iter().filter_map(its).collect()
     };
-    let is_known = |(failure, _): &(&Failure, u64)| {
-        let mut known = summary.known.iter();
-        known.any(|known| known.fingerprint == failure.fingerprint)
-    };
+    let is_known =
+        |(failure, _): &(&Failure, u64)| is_among(&summary.known, &failure.fingerprint, scenario);
     let (known, failures): (Vec<_>, Vec<_>) = of(&summary.failures).into_iter().partition(is_known);
     let undecided = of(&summary.undecided);
     let element = match (failures.is_empty(), undecided.is_empty()) {
@@ -178,6 +178,7 @@ mod tests {
         let mut known = summary.clone();
         known.known = vec![Known {
             fingerprint: known.failures[0].fingerprint.clone(),
+            scenarios: Vec::new(),
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
             runs: 2,

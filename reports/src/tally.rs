@@ -12,7 +12,7 @@ use crate::counts::entry;
 use crate::coverage::Reached;
 use crate::fingerprint::fingerprint;
 use crate::interval::upper95;
-use crate::known::Known;
+use crate::known::{Known, is_among};
 use crate::line::ResultLine;
 use crate::pace::Pace;
 use crate::record::{Costs, Deliveries, Operations, RunRecord, Verdict};
@@ -109,7 +109,8 @@ impl Tally {
         }
     }
 
-    /// Adds a run. True when it is the first failure of its kind.
+    /// Adds a run. True when it stands for a failure from now on: the first of its kind, or the first of these that is
+    /// not known.
     pub fn add(&mut self, line: &ResultLine) -> bool {
         let record = &line.record;
         self.runs += 1;
@@ -260,15 +261,22 @@ impl Tally {
         let (check, message) = said(record);
         let fingerprint = fingerprint(check, message);
         if let Some(known) = self.known.iter_mut().find(|known| {
-            known.fingerprint == fingerprint && record.verdict != Verdict::Nondeterministic
+            known.is(&fingerprint, &record.scenario) && record.verdict != Verdict::Nondeterministic
         }) {
             known.runs += 1;
         }
-        let fingerprint = count_failure(&mut self.failures, record);
-        let is_new = fingerprint.is_some();
-        self.first_runs
-            .extend(fingerprint.map(|fingerprint| (fingerprint, line.clone())));
-        is_new
+        let failure = count_failure(&mut self.failures, record);
+        let is_known = |scenario| is_among(&self.known, &fingerprint, scenario);
+        let is_first =
+            failure.count == 1 || is_known(&failure.scenario) && !is_known(&record.scenario);
+        if is_first {
+            *failure = Failure {
+                count: failure.count,
+                ..failure_of(record)
+            };
+            self.first_runs.insert(fingerprint, line.clone());
+        }
+        is_first
     }
 
     /// The summary. `demands` says what each scenario asks of its runs together; scenarios that are
@@ -294,10 +302,9 @@ impl Tally {
             let totals = entry(&mut scenarios, &failure.scenario);
             totals.failed += failure.count;
             *entry(&mut totals.failures, &failure.fingerprint) += failure.count;
-            for known in &mut known {
-                if known.fingerprint == failure.fingerprint {
-                    known.runs += failure.count;
-                }
+            let is_it = |known: &&mut Known| known.is(&failure.fingerprint, &failure.scenario);
+            if let Some(known) = known.iter_mut().find(is_it) {
+                known.runs += failure.count;
             }
             let alike = |other: &&mut Failure| other.fingerprint == failure.fingerprint;
             match failures.iter_mut().find(alike) {
@@ -487,28 +494,31 @@ fn clean(sorts: &BTreeMap<String, Judged>) -> BTreeMap<String, Clean> {
     sorts.iter().filter_map(clean).collect()
 }
 
-/// Counts a run among those that look like it. The fingerprint, when it is the first.
-fn count_failure(failures: &mut Vec<Failure>, record: &RunRecord) -> Option<String> {
+/// Counts a run to those that failed like it.
+fn count_failure<'f>(failures: &'f mut Vec<Failure>, record: &RunRecord) -> &'f mut Failure {
+    let new = failure_of(record);
+    let alike = |failure: &Failure| failure.fingerprint == new.fingerprint;
+    let at = failures.iter().position(alike).unwrap_or_else(|| {
+        failures.push(new);
+        failures.len() - 1
+    });
+    failures[at].count += 1;
+    &mut failures[at]
+}
+
+/// The failure that this run stands for, before any run is counted.
+fn failure_of(record: &RunRecord) -> Failure {
     let (check, message) = said(record);
-    let fingerprint = fingerprint(check, message);
-    let known = failures
-        .iter_mut()
-        .find(|failure| failure.fingerprint == fingerprint);
-    if let Some(known) = known {
-        known.count += 1;
-        return None;
-    }
-    failures.push(Failure {
-        fingerprint: fingerprint.clone(),
+    Failure {
+        fingerprint: fingerprint(check, message),
         class: record.verdict.name().to_owned(),
         check: check.to_owned(),
         message: message.to_owned(),
         scenario: record.scenario.clone(),
         seed: record.seed,
-        count: 1,
+        count: 0,
         repro: None,
-    });
-    Some(fingerprint)
+    }
 }
 
 /// The check that ended this run, and what it said.

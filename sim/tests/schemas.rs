@@ -170,7 +170,8 @@ fn felt(schema: &Schema, document: &Value, change: impl Fn(&mut Value)) {
 fn what_a_sweep_writes_fits_its_schemas() {
     let place = tempfile::tempdir().expect("a folder");
     let at = place.path();
-    let known = "[[known]]\nfingerprint = \"a-1\"\nreason = \"#7\"\nuntil = \"2999-12-31\"\n";
+    let known =
+        "[[known]]\nfingerprint = \"a-1a2b3c4d\"\nreason = \"#7\"\nuntil = \"2999-12-31\"\n";
     std::fs::write(at.join("known.toml"), known).expect("it can be written");
     // Several kinds of endings, and most of what there may be in a line.
     let words = "sweep safety/weather-3 negative/primary-copy-paused smoke/healthy-3 --jobs 2 \

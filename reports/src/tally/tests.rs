@@ -277,6 +277,7 @@ fn an_expected_failure_that_stays_away_is_told_and_known_as_others_are() {
     );
     let known = Known {
         fingerprint: missing.fingerprint.clone(),
+        scenarios: Vec::new(),
         reason: "#7".to_owned(),
         until: "2030-01-01".to_owned(),
         runs: 0,
@@ -287,6 +288,42 @@ fn an_expected_failure_that_stays_away_is_told_and_known_as_others_are() {
     }
     let found = tally.finish(&demands, Cost::default(), false);
     assert_eq!((found.known[0].runs, found.ending()), (52, Ending::Passed));
+}
+
+#[test]
+fn what_is_known_in_one_scenario_counts_in_another_and_is_shown_by_a_run_of_that() {
+    let stalls = |scenario: &str, seed| {
+        let mut line = line(scenario, seed);
+        line.record.verdict = Verdict::Liveness;
+        line.record.check = Some("progress".to_owned());
+        line.record.message = Some(format!("0 of {seed} clients"));
+        line
+    };
+    let mut tally = Tally::knowing(&[Known {
+        fingerprint: fingerprint("progress", "0 of 1 clients"),
+        scenarios: vec!["slow".to_owned()],
+        reason: "#7".to_owned(),
+        until: "2030-01-01".to_owned(),
+        runs: 0,
+    }]);
+    let finish = |tally: &Tally| tally.finish(&BTreeMap::new(), Cost::default(), false);
+    assert!(tally.add(&stalls("slow", 1)));
+    assert!(!tally.add(&stalls("slow", 2)));
+    assert_eq!(finish(&tally).ending(), Ending::Passed);
+    assert!(tally.add(&stalls("weather", 3)));
+    assert!(!tally.add(&stalls("weather", 4)));
+    assert!(!tally.add(&stalls("slow", 5)));
+    let found = finish(&tally);
+    assert_eq!((found.ending(), found.known_runs()), (Ending::Failed, 3));
+    let [failure] = &found.failures[..] else {
+        panic!("{:?}", found.failures);
+    };
+    assert_eq!((&*failure.message, failure.count), ("0 of 3 clients", 5));
+    assert_eq!(tally.first_runs()[&failure.fingerprint].record.seed, 3);
+    let junit = crate::junit::summary(&found, &crate::junit::Again::default());
+    let elements = ["<skipped", "<failure"].map(|element| junit.matches(element).count());
+    assert_eq!(elements, [1, 1], "{junit}");
+    assert_eq!(crate::github::annotations(&found, |_| None).len(), 1);
 }
 
 #[test]

@@ -81,7 +81,7 @@ pub fn say_how_to_repeat(
     let again = again(info, path);
     let shrunk = shrunk.iter().map(Option::as_ref).chain(repeat(None));
     for (failure, shrunk) in failures.iter().zip(shrunk) {
-        if failure.check == EXPECTED_FAILURE || info.is_known(&failure.fingerprint) {
+        if failure.check == EXPECTED_FAILURE || info.is_known(failure) {
             continue;
         }
         let replay = match &failure.repro {

@@ -101,7 +101,7 @@ pub struct SweepArgs {
     )]
     shrink: Option<u64>,
     /// Failures that are known and do not count until their day: a TOML file with a [[known]] for each,
-    /// of fingerprint, reason and until
+    /// of fingerprint, reason and until, and scenarios if it is known in these alone
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
     #[command(flatten)]
@@ -247,10 +247,10 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     info.shrink = arguments.shrink.unwrap_or(profile.shrink()) * 1_000_000;
     if let Some(file) = &arguments.known {
         let (known, past) = known::read(file)?;
-        info.known = known;
-        for sentence in past {
+        for sentence in [past, known::misspelt(&known, &info.scenarios)].concat() {
             warn(&sentence);
         }
+        info.known = known;
     }
     let path = arguments
         .out

@@ -81,7 +81,7 @@ fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
 
 fn issues(folder: &Path) -> Result<Vec<Issue>, String> {
     let info = read_info(folder)?;
-    let (mut tally, mut precedes) = (Tally::new(), Precedes::default());
+    let (mut tally, mut precedes) = (Tally::knowing(&info.known), Precedes::default());
     for line in results(folder, &info)? {
         let (_, line) = line?;
         tally.add(&line);
@@ -100,7 +100,7 @@ fn issues(folder: &Path) -> Result<Vec<Issue>, String> {
         options: &options_of(&info.settings),
     };
     let failures = summary.failures.iter();
-    let found = failures.filter(|failure| !info.is_known(&failure.fingerprint));
+    let found = failures.filter(|failure| !info.is_known(failure));
     Ok(found
         .map(|failure| {
             let name = &failure.fingerprint;

@@ -109,7 +109,8 @@ impl Subject for Incurious {
 fn blamed(subject: &'static Incurious, laggard: &str) -> Vec<&'static str> {
     let scenario = parse("chain", &chain(laggard), &[], &names()).expect("it is valid");
     let spec = RunSpec::new(draw(&scenario, 0));
-    let message = run_on(&spec, subject).record.message.unwrap_or_default();
+    let record = run_judged(&spec, subject, ()).record;
+    let message = record.message.unwrap_or_default();
     let is_behind = |node: &&str| message.contains(&format!("{node} has applied"));
     let blamed: Vec<_> = ["r1", "r2"].into_iter().filter(is_behind).collect();
     assert_eq!(message.is_empty(), blamed.is_empty(), "{message}");

@@ -9,9 +9,9 @@ use std::time::{Duration, SystemTime};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use synod_reports::known::Known;
+use synod_reports::known::{Known, is_among};
 use synod_reports::line::ResultLine;
-use synod_reports::summary::{Cost, Demand, FORMAT, Summary};
+use synod_reports::summary::{Cost, Demand, FORMAT, Failure, Summary};
 use synod_reports::table::count;
 
 use crate::build;
@@ -110,10 +110,8 @@ impl RunInfo {
 
     /// Whether this failure was known when the sweep began.
     #[must_use]
-    pub fn is_known(&self, fingerprint: &str) -> bool {
-        self.known
-            .iter()
-            .any(|known| known.fingerprint == fingerprint)
+    pub fn is_known(&self, failure: &Failure) -> bool {
+        is_among(&self.known, &failure.fingerprint, &failure.scenario)
     }
 
     /// The checks that were to judge and find nothing for that in the engine that is swept, each with what

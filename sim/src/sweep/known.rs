@@ -1,5 +1,5 @@
-//! The file of known failures: each by its fingerprint, with a reason and the day on which it counts
-//! again.
+//! The file of known failures: each by its fingerprint, perhaps in some scenarios alone, with a reason and
+//! the day on which it counts again.
 
 use std::fs;
 use std::path::Path;
@@ -21,6 +21,8 @@ struct File {
 #[serde(deny_unknown_fields)]
 struct Entry {
     fingerprint: String,
+    #[serde(default)]
+    scenarios: Vec<String>,
     reason: String,
     until: String,
 }
@@ -45,6 +47,7 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
     let (mut known, mut past) = (Vec::new(), Vec::new());
     for Entry {
         fingerprint,
+        scenarios,
         reason,
         until,
     } in file.known
@@ -57,6 +60,13 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
         if reason.trim().is_empty() {
             return Err(format!("{fingerprint} has no reason"));
         }
+        let hash = fingerprint.rsplit('-').next().unwrap_or_default();
+        if scenarios.is_empty() && (hash.len() != 8 || u32::from_str_radix(hash, 16).is_err()) {
+            return Err(format!(
+                "{fingerprint} is no fingerprint: write one as a summary has it, like agreement-1a2b3c4d, \
+                 or name the scenarios in which all failures of that check are known"
+            ));
+        }
         // Days that are written so are in the order of their text.
         if until.as_str() < today {
             past.push(format!(
@@ -65,6 +75,7 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
         } else {
             known.push(Known {
                 fingerprint,
+                scenarios,
                 reason,
                 until,
                 runs: 0,
@@ -72,6 +83,26 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
         }
     }
     Ok((known, past))
+}
+
+/// A sentence for each name of a scenario that is none of these, and nearly one.
+#[must_use]
+pub fn misspelt(known: &[Known], swept: &[String]) -> Vec<String> {
+    let named = known.iter().flat_map(|known| &known.scenarios);
+    let hint = |name: &String| {
+        let is_near = |own: &&String| {
+            own.ends_with(&format!("/{name}"))
+                || name.strip_suffix(".toml") == Some(own)
+                || name.ends_with('/') && own.starts_with(name)
+                || strsim::levenshtein(name, own) == 1
+        };
+        let near = swept.iter().find(is_near)?;
+        Some(format!(
+            "a failure is known in `{name}`, and no scenario of this sweep is called so; there is `{near}`"
+        ))
+    };
+    let strange = named.filter(|name| !swept.contains(name));
+    strange.filter_map(hint).collect()
 }
 
 fn is_day(text: &str) -> bool {
@@ -102,16 +133,31 @@ mod tests {
 
     #[test]
     fn a_failure_is_known_until_its_day_is_past() {
-        let text = "[[known]]\nfingerprint = \"a-1\"\nreason = \"#7\"\nuntil = \"2026-03-01\"\n";
+        let text =
+            "[[known]]\nfingerprint = \"a-1a2b3c4d\"\nreason = \"#7\"\nuntil = \"2026-03-01\"\n";
         let on = |today| of(text, today).expect("it can be read");
         assert_eq!(on("2026-03-01").0.len(), 1);
         let (known, past) = on("2026-03-02");
         assert!(known.is_empty());
         assert_eq!(
             past,
-            ["a-1 was known until 2026-03-01, and counts again: #7"]
+            ["a-1a2b3c4d was known until 2026-03-01, and counts again: #7"]
         );
         assert_eq!(of("", "2026-01-01"), Ok((Vec::new(), Vec::new())));
+    }
+
+    #[test]
+    fn a_scenario_that_is_nearly_one_of_the_sweep_is_pointed_out() {
+        let hints = |name: &str| {
+            let text = format!(
+                "[[known]]\nfingerprint = \"a\"\nscenarios = [{name:?}]\nreason = \"#7\"\nuntil = \"2030-01-01\"\n"
+            );
+            let (known, _) = of(&text, "2026-01-01").expect("it can be read");
+            misspelt(&known, &["some/disk".to_owned()]).len()
+        };
+        let near = ["some/disc", "disk", "some/", "some/disk.toml"];
+        assert_eq!(near.map(hints), [1; 4]);
+        assert_eq!(["some/disk", "other/thing"].map(hints), [0; 2]);
     }
 
     #[test]
@@ -132,6 +178,7 @@ mod tests {
             assert!(entry("x", until).contains("is no day"), "{until}");
         }
         assert_eq!(entry(" ", "2026-02-02"), "a has no reason");
+        assert!(entry("x", "2026-02-02").contains("a is no fingerprint"));
         let unknown = of("[[known]]\nfingerprnt = \"a\"\n", "2026-01-01");
         assert!(unknown.is_err_and(|message| message.contains("[[known]] with fingerprint")));
     }

@@ -1,11 +1,13 @@
 //! Joins the folders of all shards of a sweep into the folder that the unsharded sweep would have
 //! written.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use synod_reports::fingerprint::fingerprint;
 use synod_reports::summary::{Cost, Summary};
-use synod_reports::tally::Tally;
+use synod_reports::tally::{Tally, said};
 
 use crate::sweep::folder::{
     Folder, REPRO, RunInfo, is_refused, of_failure, read_info, read_summary, repro_path,
@@ -175,12 +177,14 @@ fn write(
     let lines = lines(shards, infos).map_err(Error::Input)?;
     let mut folder = Folder::create(out, &whole).map_err(failed)?;
     let mut tally = Tally::knowing(&whole.known);
-    let mut first_shards = Vec::new();
+    let mut first_shards = BTreeMap::new();
     for line in lines {
         let (number, line) = line.map_err(Error::Input)?;
         if tally.add(&line) {
             let takes = |info: &RunInfo| info.shard.is_none_or(|shard| shard.takes(number));
-            first_shards.extend(infos.iter().position(takes));
+            let (check, message) = said(&line.record);
+            let shard = infos.iter().position(takes);
+            first_shards.extend(shard.map(|shard| (fingerprint(check, message), shard)));
         }
         folder.add(&line).map_err(failed)?;
         if whole.max_fail.is_some_and(|most| tally.failed() >= most) {
@@ -189,7 +193,10 @@ fn write(
     }
     let mut summary = tally.finish(&whole.demands, cost, interrupted);
     summary.unjudged = whole.unjudged();
-    for (failure, shard) in summary.failures.iter_mut().zip(first_shards) {
+    for failure in &mut summary.failures {
+        let Some(&shard) = first_shards.get(&failure.fingerprint) else {
+            continue;
+        };
         let kept = of_failure(&shards[shard], &failure.fingerprint);
         if kept.join(REPRO).is_file() {
             copy_folder(&kept, &folder.of_failure(&failure.fingerprint)).map_err(failed)?;

@@ -30,9 +30,12 @@ pub fn next(waiting: &Waiting) -> Option<Item> {
 pub struct Repeats<'a> {
     roster: Roster<'a>,
     waiting: &'a Waiting,
-    /// Of the tally's failures, so many were looked at.
-    asked: usize,
-    /// Those that came, by their place among the tally's failures.
+    /// The runs that were asked for, by the numbers of their repeats.
+    asked: Vec<Failure>,
+    /// By their place among the tally's failures, the number of the latest repeat of each: a run that counts takes the
+    /// place of a known one.
+    latest: Vec<usize>,
+    /// The repeats that came.
     taken: BTreeSet<usize>,
     /// Those that came to no end while everything was kept: they are repeated as plans alone.
     endless: BTreeSet<usize>,
@@ -49,7 +52,8 @@ impl<'a> Repeats<'a> {
         Self {
             roster,
             waiting,
-            asked: 0,
+            asked: Vec::new(),
+            latest: Vec::new(),
             taken: BTreeSet::new(),
             endless: BTreeSet::new(),
             repros: BTreeMap::new(),
@@ -57,36 +61,41 @@ impl<'a> Repeats<'a> {
         }
     }
 
-    /// Asks for the failures that are new.
+    /// Asks for the failures that are new, or that another run stands for.
     pub fn ask(&mut self, tally: &Tally) {
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        for (place, failure) in tally.failures().iter().enumerate().skip(self.asked) {
-            waiting.extend(self.item(place, failure));
+        for (place, failure) in tally.failures().iter().enumerate() {
+            let before = self.latest.get(place).map(|number| &self.asked[*number]);
+            if before.is_some_and(|it| it.seed == failure.seed && it.scenario == failure.scenario) {
+                continue;
+            }
+            let number = self.asked.len();
+            self.asked.push(failure.clone());
+            self.latest.resize(self.latest.len().max(place + 1), 0);
+            self.latest[place] = number;
+            self.repros.remove(&failure.fingerprint);
+            waiting.extend(self.item(number));
         }
-        self.asked = tally.failures().len();
     }
 
     /// Asks for those that did not come. Whether there are any.
     pub fn ask_again(&mut self, tally: &Tally) -> bool {
+        self.ask(tally);
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        waiting.clear();
-        for (place, failure) in tally.failures().iter().enumerate() {
-            if !self.taken.contains(&place) {
-                waiting.extend(self.item(place, failure));
-            }
-        }
-        self.asked = tally.failures().len();
+        let missing = self.latest.iter().filter(|it| !self.taken.contains(it));
+        *waiting = missing.filter_map(|number| self.item(*number)).collect();
         !waiting.is_empty()
     }
 
-    /// The repeat of this failure.
-    fn item(&self, place: usize, failure: &Failure) -> Option<Item> {
+    /// The repeat of this number.
+    fn item(&self, number: usize) -> Option<Item> {
+        let failure = &self.asked[number];
         (failure.check != EXPECTED_FAILURE).then(|| Item {
-            number: FIRST + place as u64,
+            number: FIRST + number as u64,
             target: self.roster.repeat(&failure.scenario, failure.seed),
             // What killed a worker would kill the next one, and what does not end would not end
             // again.
-            keep: if failure.class == Verdict::Lost.name() || self.endless.contains(&place) {
+            keep: if failure.class == Verdict::Lost.name() || self.endless.contains(&number) {
                 Keep::Plan(failure.check.clone())
             } else {
                 Keep::Everything
@@ -106,12 +115,15 @@ impl<'a> Repeats<'a> {
     /// # Errors
     /// When it cannot be written.
     pub fn take(&mut self, tally: &Tally, folder: &Folder, report: &Report) -> std::io::Result<()> {
-        let place = usize::try_from(report.number - FIRST).expect("it is one of ours");
+        let number = usize::try_from(report.number - FIRST).expect("it is one of ours");
+        let Some(place) = self.latest.iter().position(|latest| *latest == number) else {
+            return Ok(());
+        };
         let failure = &tally.failures()[place];
-        if report.repro.is_none() && self.endless.insert(place) {
+        if report.repro.is_none() && self.endless.insert(number) {
             return Ok(());
         }
-        self.taken.insert(place);
+        self.taken.insert(number);
         let first = tally.first_runs().get(&failure.fingerprint);
         // Of a plan alone nothing is known.
         let comparable = report.line.record.verdict != Verdict::Lost

@@ -47,7 +47,7 @@ pub fn shrink_failures(
         .iter()
         .enumerate()
         .take(MOST)
-        .filter(|(_, failure)| can_be_tried(failure) && !info.is_known(&failure.fingerprint))
+        .filter(|(_, failure)| can_be_tried(failure) && !info.is_known(failure))
         .map(|(number, failure)| Item {
             number: number as u64,
             target: roster.repeat(&failure.scenario, failure.seed),

@@ -122,6 +122,28 @@ fn a_known_failure_counts_apart_until_its_day() {
 }
 
 #[test]
+fn what_is_kept_of_a_failure_is_of_the_first_run_that_counts() {
+    let place = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| place.path().join(name).display().to_string();
+    let text = "[[known]]\nfingerprint = \"ghost\"\nscenarios = [\"smoke/healthy-3\"]\n\
+                reason = \"#7\"\nuntil = \"2999-12-31\"\n";
+    std::fs::write(path("known.toml"), text).expect("writes");
+    let words = "synod -q --no-progress sweep --in-process smoke/healthy-3 smoke/healthy-5 \
+                 --seeds 0..1 --shrink 0 --bug commit-bound-inclusive";
+    let more = ["--out", &path("out"), "--known", &path("known.toml")];
+    assert_eq!(
+        crate::cli::main(words.split_whitespace().chain(more).map(Into::into)),
+        exit::FAILED
+    );
+    let summary = folder::read_summary(Path::new(&path("out"))).expect("reads");
+    let summary = summary.expect("it is there");
+    assert_eq!((summary.failures.len(), summary.known_runs()), (1, 1));
+    let repro = summary.failures[0].repro.as_ref().expect("it has one");
+    let repro = std::fs::read_to_string(path(&format!("out/{repro}"))).expect("reads");
+    assert!(repro.contains("smoke/healthy-5"), "{repro}");
+}
+
+#[test]
 fn a_failure_is_made_smaller_by_itself() {
     let place = tempfile::tempdir().expect("a folder");
     let out = place.path().join("out").display().to_string();
