@@ -37,7 +37,9 @@ impl Answered {
     pub fn before(&mut self, who: u64, sequence: u64, answered_below: u64) -> Before {
         let of = self.by.entry(who).or_default();
         of.floor = of.floor.max(answered_below);
-        of.results = of.results.split_off(&of.floor);
+        while let Some(oldest) = of.results.first_entry().filter(|it| *it.key() < of.floor) {
+            oldest.remove();
+        }
         match of.results.get(&sequence) {
             Some(result) => Before::Done(result.clone()),
             None if sequence < of.floor => Before::Past,

@@ -237,6 +237,9 @@ impl Host {
 
     /// Answers the reads that have seen enough.
     pub(super) fn read(&mut self) {
+        if self.reads.is_empty() {
+            return;
+        }
         let applied = self.applied;
         let mut reads = std::mem::take(&mut self.reads);
         reads.retain(|_, read| {

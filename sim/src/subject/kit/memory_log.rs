@@ -99,12 +99,12 @@ impl<E> MemoryLog<E> {
         self.is_new
     }
 
-    /// What is new since the last time, or everything when `whole`, with what the engine stores
+    /// What is new since the last time, or everything when `whole`, with the `facts` that the engine stores
     /// beside its log; none when nothing is new. `write` gives the bytes of an entry.
     pub fn take(
         &mut self,
         whole: bool,
-        facts: &[u8],
+        facts: impl FnOnce() -> Vec<u8>,
         write: impl Fn(&E) -> Vec<u8>,
     ) -> Option<Vec<u8>> {
         if !std::mem::take(&mut self.is_new) {
@@ -120,7 +120,8 @@ impl<E> MemoryLog<E> {
         let snapshot = if is_with { &self.snapshot[..] } else { b"" };
         let words = [self.first, from, entries.len() as u64, u64::from(is_with)];
         let entries: Vec<_> = entries.iter().map(write).collect();
-        let mut texts = vec![facts, snapshot];
+        let facts = facts();
+        let mut texts = vec![&facts[..], snapshot];
         texts.extend(entries.iter().map(Vec::as_slice));
         let mut bytes = Vec::new();
         pack(&words, &texts, &mut bytes);
@@ -192,7 +193,7 @@ mod tests {
         let mut log = MemoryLog::default();
         let mut take = |from, entries: [u8; 2]| {
             log.put(from, entries);
-            log.take(false, b"", |entry| vec![*entry])
+            log.take(false, Vec::new, |entry| vec![*entry])
                 .expect("it is new")
         };
         let [first, _, last] = [take(0, [1, 2]), take(2, [3, 4]), take(4, [5, 6])];
@@ -218,7 +219,7 @@ mod tests {
                     Step::Snapshot(byte) => log.set_snapshot(vec![byte]),
                     Step::Take(whole) => {
                         let facts = [value];
-                        let Some(bytes) = log.take(whole, &facts, |entry| vec![*entry]) else {
+                        let Some(bytes) = log.take(whole, || facts.to_vec(), |entry| vec![*entry]) else {
                             prop_assert!(!log.is_new());
                             continue;
                         };

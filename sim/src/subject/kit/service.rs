@@ -6,6 +6,7 @@
 use std::ops::RangeInclusive;
 
 use synod_port::files::FileName;
+use xxhash_rust::xxh3::xxh3_64;
 
 use crate::history::operation::{Action, Call};
 use crate::ids::{Client, Node};
@@ -15,7 +16,7 @@ use crate::subject::contract::{Clocks, Links};
 use crate::subject::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
 use crate::subject::kit::cell::{Cell, Told};
 use crate::subject::kit::dialect::{Request, reply, request};
-use crate::subject::kit::frame::{sealed, unsealed};
+use crate::subject::kit::frame::unsealed;
 use crate::subject::kit::host::{Host, Leaves, Read, label_of};
 use crate::subject::kit::machine::Proposal;
 use crate::subject::kit::voters;
@@ -141,10 +142,10 @@ impl Start {
 
     /// A checksum is as good as dice: of two replicas that tied once, the next draws are unlike.
     fn dice(&self, number: u64) -> u64 {
-        let drawn = sealed([&self.entropy[..], &number.to_le_bytes()].concat());
-        drawn
-            .last_chunk()
-            .map_or(0, |dice| u64::from_le_bytes(*dice))
+        let mut drawn = [0; 40];
+        drawn[..32].copy_from_slice(&self.entropy);
+        drawn[32..].copy_from_slice(&number.to_le_bytes());
+        xxh3_64(&drawn)
     }
 
     /// Whom an operator wants for voters at the tick of this time, if anybody.

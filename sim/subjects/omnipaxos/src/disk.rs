@@ -41,8 +41,8 @@ impl<const S: bool> Shared<S> {
     /// What is new since the last time, or everything; none when nothing is new.
     pub fn take(&self, whole: bool) -> Option<Vec<u8>> {
         let Disk { facts, log } = &mut *self.0.borrow_mut();
-        let facts = bincode::serialize(facts).expect("all of it can be written");
-        log.take(whole, &facts, |command| command.0.clone())
+        let facts = || bincode::serialize(facts).expect("all of it can be written");
+        log.take(whole, facts, |command| command.0.clone())
     }
 
     pub fn is_new(&self) -> bool {

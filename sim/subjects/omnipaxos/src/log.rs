@@ -19,7 +19,7 @@ use crate::succession::Succession;
 
 /// An entry of the log: a client's command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Command<const SNAPSHOTS: bool>(pub Vec<u8>);
+pub struct Command<const SNAPSHOTS: bool>(#[serde(with = "serde_bytes")] pub Vec<u8>);
 
 impl<const SNAPSHOTS: bool> Entry for Command<SNAPSHOTS> {
     type Snapshot = Image<SNAPSHOTS>;
@@ -30,6 +30,7 @@ impl<const SNAPSHOTS: bool> Entry for Command<SNAPSHOTS> {
 /// alone, keeps them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Image<const SNAPSHOTS: bool> {
+    #[serde(with = "serde_bytes")]
     state: Vec<u8>,
     pub since: Vec<Command<SNAPSHOTS>>,
 }

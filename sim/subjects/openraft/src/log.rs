@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use futures::executor::LocalPool;
 use openraft::{AsyncRuntime, Config, Raft, Snapshot, SnapshotPolicy};
+use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 use synod_sim::subject::kit::host::Outcome;
 
@@ -76,7 +77,7 @@ fn run(world: &Rc<World>, pool: &mut LocalPool, store: &Store, host: &mut Host) 
             for wish in wishes {
                 match wish {
                     Wish::Apply(commands, asked) => {
-                        let execute = |(index, command): (u64, Vec<u8>)| {
+                        let execute = |(index, command): (u64, ByteBuf)| {
                             assert!(index == host.applied(), "not the next entry");
                             let outcome = host.execute(&command);
                             Told { outcome }
@@ -195,7 +196,7 @@ impl ReplicatedLog for Log {
         self.elsewhere()?;
         let (raft, written) = (self.raft.clone(), Rc::clone(&self.written));
         self.spawn(async move {
-            if let Ok(response) = raft.client_write(command).await {
+            if let Ok(response) = raft.client_write(command.into()).await {
                 written.borrow_mut().extend(response.data.outcome);
             }
         });

@@ -16,6 +16,7 @@ use openraft::raft::{
 use openraft::type_config::TypeConfigExt;
 use openraft::{EmptyNode, Snapshot, SnapshotMeta, Vote};
 use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
@@ -27,7 +28,7 @@ pub const IDS: Ids = Ids { apart: 10 };
 pub enum Question {
     Vote(VoteRequest<u64>),
     Append(AppendEntriesRequest<Types>),
-    Snapshot(Vote<u64>, SnapshotMeta<u64, EmptyNode>, Vec<u8>),
+    Snapshot(Vote<u64>, SnapshotMeta<u64, EmptyNode>, ByteBuf),
 }
 
 #[derive(Serialize, Deserialize)]

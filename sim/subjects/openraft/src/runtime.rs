@@ -60,9 +60,10 @@ impl World {
     /// It is so late now.
     pub fn pass(&self, now: u64) {
         self.now.set(now);
-        let later = self.sleepers.borrow_mut().split_off(&(now + 1, 0));
-        let due = self.sleepers.replace(later);
-        due.into_values().for_each(Waker::wake);
+        let mut sleepers = self.sleepers.borrow_mut();
+        while let Some(due) = sleepers.first_entry().filter(|first| first.key().0 <= now) {
+            due.remove().wake();
+        }
     }
 }
 

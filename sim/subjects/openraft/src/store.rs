@@ -13,6 +13,7 @@ use openraft::{
     RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError, StoredMembership, Vote,
 };
 use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
 use synod_sim::subject::kit::host::Outcome;
 use tokio::sync::oneshot;
@@ -21,10 +22,10 @@ use crate::runtime::Simulated;
 
 openraft::declare_raft_types!(
     pub Types:
-        D = Vec<u8>,
+        D = ByteBuf,
         R = Told,
         Node = EmptyNode,
-        SnapshotData = Vec<u8>,
+        SnapshotData = ByteBuf,
         AsyncRuntime = Simulated,
 );
 
@@ -55,9 +56,9 @@ enum Waiting {
 /// What the machine is to do, in order.
 pub enum Wish {
     /// Entries with their indexes, each a command or nothing; and say what comes of them.
-    Apply(Vec<(u64, Vec<u8>)>, oneshot::Sender<Vec<Told>>),
+    Apply(Vec<(u64, ByteBuf)>, oneshot::Sender<Vec<Told>>),
     /// Go on from this state, which the log below the index makes.
-    Restore(u64, Vec<u8>),
+    Restore(u64, ByteBuf),
     /// Say what the state is.
     Tell(oneshot::Sender<Vec<u8>>),
 }
@@ -117,7 +118,7 @@ impl Store {
     }
 
     /// The last snapshot: the state that the log below an index makes.
-    pub fn snapshot(&self) -> Option<(u64, Vec<u8>)> {
+    pub fn snapshot(&self) -> Option<(u64, ByteBuf)> {
         let (meta, state) = self.0.borrow().snapshot()?;
         Some((meta.last_log_id?.index + 1, state))
     }
@@ -126,8 +127,8 @@ impl Store {
     pub fn take(&self, whole: bool) -> Option<Vec<u8>> {
         let disk = &mut *self.0.borrow_mut();
         let bytes = |entry: &Entry<Types>| bincode::serialize(entry).expect("memory takes all");
-        let facts = bincode::serialize(&disk.facts).expect("memory takes all");
-        let taken = disk.log.take(whole, &facts, bytes)?;
+        let facts = || bincode::serialize(&disk.facts).expect("memory takes all");
+        let taken = disk.log.take(whole, facts, bytes)?;
         disk.storing = std::mem::take(&mut disk.waiting);
         Some(taken)
     }
@@ -159,7 +160,7 @@ impl Store {
 
     /// Keeps a snapshot, if it is newer than the last: one that was being built when another was
     /// installed is not.
-    async fn keep(&self, meta: &Meta, state: &[u8]) -> Done<()> {
+    async fn keep(&self, meta: &Meta, state: &ByteBuf) -> Done<()> {
         let last = self.0.borrow().snapshot().map(|(last, _)| last.last_log_id);
         let is_newer = last.is_none_or(|last| last < meta.last_log_id);
         if is_newer || self.0.borrow().ways.keeps_any_snapshot {
@@ -171,7 +172,7 @@ impl Store {
 }
 
 impl Disk {
-    fn snapshot(&self) -> Option<(Meta, Vec<u8>)> {
+    fn snapshot(&self) -> Option<(Meta, ByteBuf)> {
         // Before the first one there are no bytes.
         bincode::deserialize(self.log.snapshot()).ok()
     }
@@ -285,10 +286,10 @@ impl RaftStateMachine<Types> for Store {
             let disk = &mut *self.0.borrow_mut();
             let command = match entry.payload {
                 EntryPayload::Normal(command) => command,
-                EntryPayload::Blank => Vec::new(),
+                EntryPayload::Blank => ByteBuf::new(),
                 EntryPayload::Membership(members) => {
                     disk.membership = StoredMembership::new(Some(entry.log_id), members);
-                    Vec::new()
+                    ByteBuf::new()
                 }
             };
             disk.applied = Some(entry.log_id);
@@ -312,11 +313,11 @@ impl RaftStateMachine<Types> for Store {
         Builder(store, meta, Some(state))
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Done<Box<Vec<u8>>> {
+    async fn begin_receiving_snapshot(&mut self) -> Done<Box<ByteBuf>> {
         Ok(Box::default())
     }
 
-    async fn install_snapshot(&mut self, meta: &Meta, snapshot: Box<Vec<u8>>) -> Done<()> {
+    async fn install_snapshot(&mut self, meta: &Meta, snapshot: Box<ByteBuf>) -> Done<()> {
         let is_apart = self.0.borrow().ways.installs_apart;
         if is_apart {
             self.stored().await?;
@@ -345,7 +346,7 @@ pub struct Builder(Store, Meta, Option<oneshot::Receiver<Vec<u8>>>);
 impl RaftSnapshotBuilder<Types> for Builder {
     async fn build_snapshot(&mut self) -> Done<Snapshot<Types>> {
         let state = self.2.take().expect("it is built once");
-        let state = state.await.expect("the machine tells");
+        let state = ByteBuf::from(state.await.expect("the machine tells"));
         self.0.keep(&self.1, &state).await?;
         Ok(Snapshot {
             meta: self.1.clone(),

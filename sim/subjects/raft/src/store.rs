@@ -29,7 +29,7 @@ impl Store {
     }
 
     pub fn take(&mut self, whole: bool) -> Option<Vec<u8>> {
-        self.log.take(whole, &packed(&self.hard), packed)
+        self.log.take(whole, || packed(&self.hard), packed)
     }
 
     /// The last snapshot, which has index 0 before there was one.
