@@ -4,13 +4,15 @@
 //! number, and what is stored covers all up to the latest when that begins.
 
 use protobuf::Message as _;
+use raft::ReadOnlyOption::{LeaseBased, Safe};
 use raft::eraftpb::ConfChangeType::{AddLearnerNode, AddNode};
-use raft::eraftpb::{ConfChangeV2, ConfState, EntryType, Message, MessageType};
-use raft::{Config, RawNode, ReadOnlyOption, SnapshotStatus, StateRole};
+use raft::eraftpb::{ConfChangeV2, ConfState, EntryType, Message, MessageType, Snapshot};
+use raft::{Config, RawNode, SnapshotStatus, StateRole};
+use synod_sim::prelude::Leaves::{AtOnce, WhenStored};
 use synod_sim::prelude::*;
 
 use crate::bugs::*;
-use crate::store::{Store, parsed};
+use crate::store::{Store, packed, parsed};
 
 const IDS: Ids = Ids { apart: 10 };
 
@@ -28,12 +30,18 @@ const KINDS: [&str; 19] = [
 pub struct Raft {
     raft: RawNode<Store>,
     start: Start,
-    /// By number, a `Ready`: the latest, the latest that the disk has, and what it is storing.
+    /// By number, a `Ready`: the latest, and the latest of what the disk is storing.
     latest: u64,
-    stored: u64,
     storing: Option<u64>,
     /// To whom a snapshot is under way, and after how many ticks it counts as lost.
     snapshots: Vec<(u64, u64)>,
+}
+
+fn restore(snapshot: &Snapshot, host: &mut Host) {
+    if !snapshot.is_empty() {
+        let machine = Machine::read(&snapshot.data).expect("it is intact");
+        host.restore(snapshot.get_metadata().index, machine);
+    }
 }
 
 impl Raft {
@@ -48,28 +56,20 @@ impl Raft {
         self.latest = ready.number();
         // Who votes alone leads before its term is stored (reports/findings/raft-sole-voter.md).
         let waits = self.raft.raft.prs().is_singleton() && !host.plants(&SOLE_VOTER_SENDS_AT_ONCE);
-        let leaves = if waits {
-            Leaves::WhenStored
-        } else {
-            Leaves::AtOnce
-        };
+        let leaves = if waits { WhenStored } else { AtOnce };
         self.send(ready.take_messages(), leaves, host);
-        if !ready.snapshot().is_empty() {
-            let snapshot = ready.snapshot();
-            let machine = Machine::read(&snapshot.data).expect("its message was intact");
-            host.restore(snapshot.get_metadata().index, machine);
-        }
+        restore(ready.snapshot(), host);
         self.raft.mut_store().append(&ready);
-        self.send(ready.take_persisted_messages(), Leaves::WhenStored, host);
+        self.send(ready.take_persisted_messages(), WhenStored, host);
         for state in ready.take_read_states() {
             let number = state.request_ctx.strip_prefix(&self.start.entropy);
-            if let Some(number) = number.and_then(|number| number.try_into().ok()) {
-                host.may_read(u64::from_le_bytes(number), state.index, Leaves::AtOnce);
+            if let Some(number) = number.and_then(<[u8]>::first_chunk) {
+                host.may_read(u64::from_le_bytes(*number), state.index, AtOnce);
             }
         }
         for entry in ready.take_committed_entries() {
             assert!(entry.index == host.applied() + 1, "not the next entry");
-            host.apply(&entry.data, Leaves::AtOnce);
+            host.apply(&entry.data, AtOnce);
             if entry.entry_type == EntryType::EntryConfChangeV2 {
                 let change: ConfChangeV2 = parsed(&entry.data);
                 let voters = self.raft.apply_conf_change(&change).expect("it is valid");
@@ -79,8 +79,7 @@ impl Raft {
                 }
             }
         }
-        let store = self.raft.mut_store();
-        store.compact(host.applied(), host.machine());
+        self.raft.mut_store().compact(host);
         self.raft.advance_append_async(ready);
         // It would take the only voter for itself (reports/findings/raft-demoted-leader-reads.md).
         let raft = &mut self.raft.raft;
@@ -99,15 +98,8 @@ impl Raft {
             let kind = KINDS[message.get_msg_type() as usize];
             let is_own = ["accept", "heartbeat", "catch-up-reply", "prepare"].contains(&kind);
             let ballot = is_own.then_some((message.term, self.start.node));
-            let bytes = message.write_to_bytes().expect("memory takes all");
-            host.send(to, Label { kind, ballot }, &bytes, leaves);
+            host.send(to, Label { kind, ballot }, &packed(&message), leaves);
         }
-    }
-
-    /// The disk has all up to this `Ready`.
-    fn has_stored(&mut self, number: u64) {
-        self.stored = number;
-        self.raft.on_persist_ready(number);
     }
 }
 
@@ -121,26 +113,19 @@ impl ReplicatedLog for Raft {
     fn start(start: &Start, stored: &[u8], host: &mut Host) -> Self {
         let knobs = &start.setup.knobs;
         let store = Store::read(ConfState::from((IDS.all(&start.setup), [])), stored);
-        let snapshot = store.last_snapshot();
-        let applied = snapshot.get_metadata().index;
-        if let Some(machine) = Machine::read(&snapshot.data) {
-            host.restore(applied, machine);
-        }
+        restore(&store.last_snapshot(), host);
+        let by_lease = host.is_planted(&LEASE_READS);
         let config = Config {
             id: IDS.of(start.node),
             heartbeat_tick: Self::TICKS as usize,
             election_tick: start.timeouts.0 as usize,
             max_election_tick: start.timeouts.1 as usize,
-            applied,
+            applied: host.applied(),
             max_size_per_msg: u64::from(knobs.message),
             max_inflight_msgs: knobs.window as usize,
             check_quorum: true,
             pre_vote: true,
-            read_only_option: if host.is_planted(&LEASE_READS) {
-                ReadOnlyOption::LeaseBased
-            } else {
-                ReadOnlyOption::Safe
-            },
+            read_only_option: if by_lease { LeaseBased } else { Safe },
             ..Config::default()
         };
         let logger = slog::Logger::root(slog::Discard, slog::o!());
@@ -148,7 +133,6 @@ impl ReplicatedLog for Raft {
             raft: RawNode::new(&config, store, &logger).expect("the settings are right"),
             start: start.clone(),
             latest: 0,
-            stored: 0,
             storing: None,
             snapshots: Vec::new(),
         }
@@ -181,8 +165,7 @@ impl ReplicatedLog for Raft {
 
     /// Whoever leads is asked to hand over: a candidate that nobody needs is refused.
     fn on_campaign(&mut self) {
-        let me = self.raft.raft.id;
-        self.raft.transfer_leader(me);
+        self.raft.transfer_leader(self.raft.raft.id);
     }
 
     /// One difference is a simple change; more go through a joint configuration, which raft leaves by itself.
@@ -222,15 +205,11 @@ impl ReplicatedLog for Raft {
     }
 
     fn settle(&mut self, host: &mut Host) {
-        loop {
-            while self.raft.has_ready() {
-                self.on_ready(host);
+        while self.raft.has_ready() {
+            self.on_ready(host);
+            if self.storing.is_none() && !self.raft.store().log.is_new() {
+                self.raft.on_persist_ready(self.latest);
             }
-            let waits = self.storing.is_some() || self.raft.store().log.is_new();
-            if waits || self.stored == self.latest {
-                break;
-            }
-            self.has_stored(self.latest);
         }
         let log = &self.raft.raft.raft_log;
         let told = host.applied().min(log.persisted);
@@ -239,10 +218,8 @@ impl ReplicatedLog for Raft {
         }
         // Raft draws its election timeout from the thread's own generator. Before the next tick looks
         // at it, it is replaced by one that depends on the boot's entropy and the term alone.
-        let timeout = self.start.timeout(self.raft.raft.term);
-        self.raft
-            .raft
-            .set_randomized_election_timeout(timeout as usize);
+        let raft = &mut self.raft.raft;
+        raft.set_randomized_election_timeout(self.start.timeout(raft.term) as usize);
     }
 
     fn store(&mut self, whole: bool) -> Option<Vec<u8>> {
@@ -252,8 +229,9 @@ impl ReplicatedLog for Raft {
     }
 
     fn on_stored(&mut self) {
-        if let Some(number) = self.storing.take() {
-            self.has_stored(number);
-        }
+        // Those that came meanwhile are as good as stored, if they brought nothing new.
+        let is_new = self.raft.store().log.is_new();
+        let stored = self.storing.take().filter(|_| is_new);
+        self.raft.on_persist_ready(stored.unwrap_or(self.latest));
     }
 }

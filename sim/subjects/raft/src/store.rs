@@ -1,8 +1,9 @@
 //! What raft reads, and what must survive. As in TiKV, the log is kept somewhat longer than a
 //! snapshot needs it, so that only a follower that lags far behind gets one.
 
+use raft::StorageError::{Compacted, SnapshotTemporarilyUnavailable, Unavailable};
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
-use raft::{Error, GetEntriesContext, RaftState, Ready, Result, Storage, StorageError};
+use raft::{Error, GetEntriesContext, RaftState, Ready, Result, Storage};
 use synod_sim::prelude::*;
 
 /// Entries below a snapshot that are kept, and how many more make another snapshot.
@@ -60,7 +61,8 @@ impl Store {
     }
 
     /// Keeps a snapshot of what is applied, and forgets most of the log below, when that is long.
-    pub fn compact(&mut self, applied: u64, machine: &Machine) {
+    pub fn compact(&mut self, host: &Host) {
+        let applied = host.applied();
         if applied < self.log.first() + KEPT + EXCESS {
             return;
         }
@@ -69,13 +71,13 @@ impl Store {
         metadata.index = applied;
         metadata.term = self.term(applied).expect("it is in the log");
         metadata.set_conf_state(self.voters.clone());
-        snapshot.data = machine.bytes().into();
+        snapshot.data = host.machine().bytes().into();
         self.log.set_snapshot(packed(&snapshot));
         self.log.drop_below(applied - KEPT);
     }
 }
 
-fn packed(message: &impl protobuf::Message) -> Vec<u8> {
+pub fn packed(message: &impl protobuf::Message) -> Vec<u8> {
     message.write_to_bytes().expect("memory takes all")
 }
 
@@ -96,19 +98,17 @@ impl Storage for Store {
         _: GetEntriesContext,
     ) -> Result<Vec<Entry>> {
         let found = self.log.get(low, high).filter(|_| low > self.log.first());
-        let mut entries = found.ok_or(Error::Store(StorageError::Compacted))?.to_vec();
+        let mut entries = found.ok_or(Error::Store(Compacted))?.to_vec();
         raft::util::limit_size(&mut entries, bytes_max.into());
         Ok(entries)
     }
 
     fn term(&self, index: u64) -> Result<u64> {
-        let missing = if index < self.log.first() {
-            StorageError::Compacted
-        } else {
-            StorageError::Unavailable
-        };
-        let found = self.log.get(index, index + 1);
-        Ok(found.ok_or(Error::Store(missing))?[0].term)
+        match self.log.get(index, index + 1) {
+            Some([entry]) => Ok(entry.term),
+            _ if index < self.log.first() => Err(Error::Store(Compacted)),
+            _ => Err(Error::Store(Unavailable)),
+        }
     }
 
     fn first_index(&self) -> Result<u64> {
@@ -122,6 +122,6 @@ impl Storage for Store {
     fn snapshot(&self, least: u64, _: u64) -> Result<Snapshot> {
         let snapshot = self.last_snapshot();
         let found = (snapshot.get_metadata().index >= least).then_some(snapshot);
-        found.ok_or(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
+        found.ok_or(Error::Store(SnapshotTemporarilyUnavailable))
     }
 }
