@@ -35,6 +35,8 @@ pub struct Raft {
     storing: Option<u64>,
     /// To whom a snapshot is under way, and after how many ticks it counts as lost.
     snapshots: Vec<(u64, u64)>,
+    /// An operator wants it to lead, and no leader was asked yet.
+    would_lead: bool,
 }
 
 fn restore(snapshot: &Snapshot, host: &mut Host) {
@@ -135,6 +137,7 @@ impl ReplicatedLog for Raft {
             latest: 0,
             storing: None,
             snapshots: Vec::new(),
+            would_lead: false,
         }
     }
 
@@ -163,9 +166,8 @@ impl ReplicatedLog for Raft {
         }
     }
 
-    /// Whoever leads is asked to hand over: a candidate that nobody needs is refused.
     fn on_campaign(&mut self) {
-        self.raft.transfer_leader(self.raft.raft.id);
+        self.would_lead = true;
     }
 
     /// One difference is a simple change; more go through a joint configuration, which raft leaves by itself.
@@ -205,6 +207,10 @@ impl ReplicatedLog for Raft {
     }
 
     fn settle(&mut self, host: &mut Host) {
+        // A candidate that nobody needs is refused, so the leader is asked to hand over, once one is known.
+        if self.raft.raft.leader_id != 0 && std::mem::take(&mut self.would_lead) {
+            self.raft.transfer_leader(self.raft.raft.id);
+        }
         while self.raft.has_ready() {
             self.on_ready(host);
             if self.storing.is_none() && !self.raft.store().log.is_new() {

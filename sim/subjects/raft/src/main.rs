@@ -32,6 +32,14 @@ mod tests {
         subject = &RAFT
     );
 
+    // Its script asks r1 to lead before r1 has heard of the first leader.
+    synod_sim::test!(
+        asked_to_lead,
+        "storage/fetched-snapshot-rots",
+        seeds = 0..5,
+        subject = &RAFT
+    );
+
     /// A run of these fails.
     fn with(bug: &str, scenario: &str, seeds: Range<u64>) {
         let settings = Settings {
