@@ -195,3 +195,11 @@ pub(crate) fn storm(seed: u64) -> Plan {
     ) = (20_000, 20_000, 5_000);
     plan
 }
+
+/// Seeds for what has to hold with each: 300, and more with `PROPTEST_CASES=10000`.
+pub(super) fn many_seeds() -> std::ops::Range<u64> {
+    0..proptest::test_runner::Config::default()
+        .cases
+        .max(300)
+        .into()
+}

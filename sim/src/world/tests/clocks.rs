@@ -162,15 +162,16 @@ fn lent(subject: &'static Lenders, plan: Plan) -> (Option<String>, World<()>) {
 #[test]
 fn clocks_keep_what_they_are_relied_on_for() {
     for (subject, felt) in [(&USUAL, true), (&EXACT, false)] {
-        for seed in 0..300 {
+        for seed in testing::many_seeds() {
+            let later = seed % 300;
             let ppm = [-400_000, -700, 700, 400_000][seed as usize % 4];
             let by = [-3_000_000_000, 3_000_000_000][seed as usize / 4 % 2];
             let jump = Fault::ClockJump { who: Who::All, by };
             let mut plan = close(&[
-                (200 + seed, 500, drift(one(), ppm)),
-                (300 + seed, 300, Fault::Suspend(Who::Nodes(vec![Node(1)]))),
-                (900 + seed, 0, jump),
-                (1000 + seed, 400, drift(Who::All, -ppm)),
+                (200 + later, 500, drift(one(), ppm)),
+                (300 + later, 300, Fault::Suspend(Who::Nodes(vec![Node(1)]))),
+                (900 + later, 0, jump),
+                (1000 + later, 400, drift(Who::All, -ppm)),
             ]);
             (plan.clocks[1].drift, plan.clocks[1].offset) = (-ppm, by);
             plan.seed = seed;

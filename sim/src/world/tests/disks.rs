@@ -176,7 +176,7 @@ fn complaint(world: &World<()>) -> Option<&str> {
 #[test]
 fn disks_keep_what_they_are_relied_on_for() {
     let (mut sectors, mut names) = (0, 0);
-    for seed in 0..300 {
+    for seed in testing::many_seeds() {
         let world = counted(seed, false);
         assert_eq!(complaint(&world), None, "seed {seed}");
         assert_eq!(world.effects(Effect::TornWrite), 0, "none is torn");
