@@ -63,7 +63,7 @@ pub fn run(without_tests: bool) -> Result<(), String> {
     )?;
     step("alone", alone::run)?;
     step("published", published::run)?;
-    step("guest", guest::run)?;
+    step("guest", || guest::run(&guest::Arguments::default()))?;
     step("browser", browser::in_ci)?;
     synod("crash points", &["crash-points"])?;
     synod(

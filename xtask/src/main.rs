@@ -48,7 +48,7 @@ enum Chore {
     Tidy,
     /// The table of speed, against its floors and aims
     Bench(bench::Arguments),
-    /// Builds what is handed out, in ten minutes: the fastest `synod` there is
+    /// Builds what is handed out, in twenty minutes: the fastest `synod` there is
     Dist,
     /// The searches against each other, over histories in which much is pending
     Pending {
@@ -64,7 +64,7 @@ enum Chore {
     /// What the page of others' bugs says of scenarios, checks and planted bugs is so
     Published,
     /// Makes a package with `synod new-harness`, outside of the workspace, and tries it
-    Guest,
+    Guest(guest::Arguments),
     /// Opens pages of runs in a headless browser, and clicks through them
     Browser(browser::Arguments),
     /// Searches the schedules of typed replicas for something that breaks
@@ -102,7 +102,7 @@ fn main() -> ExitCode {
             Chore::Pending { only, write } => bench::pending::run(&only, write.as_deref()),
             Chore::Alone => alone::run(),
             Chore::Published => published::run(),
-            Chore::Guest => guest::run(),
+            Chore::Guest(arguments) => guest::run(&arguments),
             Chore::Browser(arguments) => browser::run(&arguments),
             Chore::Explore(arguments) => explore::run(&arguments),
             Chore::Worlds(arguments) => worlds::run(&arguments),

@@ -375,11 +375,7 @@ impl Process for Replica {
                 let names: Vec<u64> = self.operations.keys().copied().collect();
                 names.into_iter().for_each(|name| self.ask(name));
             }
-            Input::Campaign
-            | Input::Snapshot
-            | Input::Deadline
-            | Input::Connected { .. }
-            | Input::Disconnected { .. } => {}
+            _ => {}
         }
         self.save();
         out.append(&mut self.out);
