@@ -108,7 +108,7 @@ impl Aftermath {
                 history.operations[id as usize].place
             }
         };
-        judge(&partition, place.is_some().then_some(&places), budget).answer
+        judge(&partition, Some(&places), budget).answer
     }
 }
 
@@ -190,6 +190,27 @@ mod tests {
             }
         }
         assert!(answers[0] > 300 && answers[1] > 150, "{answers:?}");
+    }
+
+    #[test]
+    fn a_read_without_a_place_is_helped_by_the_places_of_the_others() {
+        let history = generate(Shape {
+            values: Some(20),
+            places: true,
+            ..Shape::new(2000, 40)
+        });
+        let last = history.operations.iter().max_by_key(|one| one.place);
+        let Some(What::Write(value) | What::Read(value)) = last.and_then(|last| last.what()) else {
+            panic!("all read or write");
+        };
+        let [key, value] = [history.keys[0], value].map(|it| Text::from(history.values.bytes(it)));
+        let budget = Budget {
+            steps: 1_000_000,
+            ..Budget::default()
+        };
+        let mut aftermath = Aftermath::of(&replayed(&history, Online::new()));
+        let answer = aftermath.judge(&key, Some(&value), None, budget);
+        assert_eq!(answer, Answer::Linearizable);
     }
 
     #[test]

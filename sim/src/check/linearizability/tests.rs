@@ -6,20 +6,20 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
 use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::chain::{Answer, Method, judge};
+use crate::check::linearizability::chain::{Answer, Method, along, judge};
 use crate::check::linearizability::check::Verdict;
 use crate::check::linearizability::depth::depth_first;
 use crate::check::linearizability::exact::ExactMachine;
 use crate::check::linearizability::machine::Interned;
 use crate::check::linearizability::online::{Online, tests::replayed};
-use crate::check::linearizability::partition::{OPEN, Partition, Renumber, Timed};
+use crate::check::linearizability::partition::{OPEN, Partition, Places, Renumber, Timed};
 use crate::check::linearizability::plain::plain;
 use crate::check::linearizability::portfolio::both;
 use crate::check::linearizability::register::RegisterMachine;
 use crate::check::linearizability::restriction::{certified, refuted};
 use crate::check::linearizability::search::{Ending, Remember, search};
 use crate::check::linearizability::small::{Drawn, Shape, Small, brute_force, drawn, small};
-use crate::check::linearizability::witness::{Refuted, log_order, replay};
+use crate::check::linearizability::witness::{Refuted, along_the_log, log_order, replay};
 use crate::check::linearizability::zones::{Zones, zones};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
 use crate::history::spec::{Effect, Spec};
@@ -305,6 +305,18 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         prop_assert!(truth, "a witness where there is none");
         seen.witness += 1;
     }
+
+    // Along places of which some are missing: the right ones, and wrong ones.
+    let some_of = |places: Places<'_>, id: u32| places(id).filter(|_| id % 3 != 1);
+    let right = |id| some_of(&place_of, id);
+    if along_the_log(&partition, &right).is_some() {
+        prop_assert_eq!(
+            along(&partition, &right, Budget::default()).0.is_some(),
+            truth
+        );
+    }
+    let (by, _) = along(&partition, &|id| some_of(&drawn_place, id), budget);
+    prop_assert!(truth || by.is_none(), "an order where there is none");
 
     // As it happens.
     if let Some(history) = recorded(&operations, &values) {

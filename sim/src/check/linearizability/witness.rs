@@ -6,7 +6,7 @@
 //! well. A failure says nothing about the history, only about the order.
 
 use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Places, Step};
+use crate::check::linearizability::partition::{OPEN, Partition, Places, Step, Turns};
 use crate::history::recorded::What;
 
 /// Why an order is no witness.
@@ -90,13 +90,39 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
     Err(Refuted::Missing { operation })
 }
 
-/// The log's order: by place; at the same place reads behind what they follow, and among themselves
-/// by their calls. Unknown operations without a place did not take effect.
+/// The log's order. Unknown operations without a place did not take effect.
 ///
 /// # Errors
 /// An operation of known outcome without a place, so that there is no such order.
 pub fn log_order(steps: &[Step], places: Places<'_>) -> Result<Vec<u32>, Refuted> {
-    let mut placed = Vec::with_capacity(steps.len());
+    match placed(steps, places) {
+        (order, None) => Ok(order),
+        (_, Some(operation)) => Err(Refuted::Missing { operation }),
+    }
+}
+
+/// The same line, on which known operations with places take turns in the log's order: a search has only the others to
+/// put somewhere. What has an order there has one here. None where that says nothing new, or others take turns.
+#[must_use]
+pub fn along_the_log<'a>(line: &Partition<'a>, places: Places<'_>) -> Option<Partition<'a>> {
+    let (mut order, _) = placed(&line.steps, places);
+    let step = |operation: u32| line.steps[operation as usize];
+    // The searches leave out what is unknown where nothing shows it, so nothing may wait for that.
+    order.retain(|operation| step(*operation).ret != OPEN);
+    let pairs = order.windows(2).map(|pair| (pair[1], pair[0]));
+    let turns: Turns = pairs
+        .filter(|(later, before)| step(*before).ret > step(*later).call)
+        .collect();
+    (line.turns.is_empty() && !turns.is_empty()).then(|| Partition {
+        turns,
+        ..line.clone()
+    })
+}
+
+/// The operations that have a place, by it; at the same place reads behind what they follow, and among themselves
+/// by their calls. And the first of known outcome that has none.
+fn placed(steps: &[Step], places: Places<'_>) -> (Vec<u32>, Option<u32>) {
+    let (mut placed, mut missing) = (Vec::with_capacity(steps.len()), None);
     for (operation, step) in (0u32..).zip(steps) {
         match places(step.id) {
             Some(place) => placed.push((
@@ -105,15 +131,61 @@ pub fn log_order(steps: &[Step], places: Places<'_>) -> Result<Vec<u32>, Refuted
                 operation,
             )),
             None if step.ret == OPEN => {}
-            None => return Err(Refuted::Missing { operation }),
+            None => missing = missing.or(Some(operation)),
         }
     }
     if !placed.is_sorted() {
         // Steps are in the order of their calls, which decides among equals.
         placed.sort();
     }
-    Ok(placed
-        .into_iter()
-        .map(|(_, _, operation)| operation)
-        .collect())
+    let order = placed.into_iter().map(|(_, _, operation)| operation);
+    (order.collect(), missing)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::check::linearizability::budget::Budget;
+    use crate::check::linearizability::check::{Verdict, check};
+    use crate::check::linearizability::generate::{Shape, generate};
+    use crate::history::input::{Format, Model, read};
+
+    #[test]
+    fn an_order_along_the_known_places_does_not_excuse_the_log() {
+        // The unknown write has a place, and no read shows it.
+        let lines = r#"{"process":1,"type":"invoke","f":"write","key":"x","value":"1","time":1}
+            {"process":1,"type":"ok","f":"write","key":"x","value":"1","time":2,"slot":1}
+            {"process":2,"type":"invoke","f":"write","key":"x","value":"2","time":3}
+            {"process":2,"type":"info","f":"write","key":"x","value":"2","time":4,"slot":2}
+            {"process":3,"type":"invoke","f":"read","key":"x","time":5}
+            {"process":4,"type":"invoke","f":"read","key":"x","time":6}
+            {"process":3,"type":"ok","f":"read","key":"x","value":"1","time":7,"slot":3}
+            {"process":4,"type":"ok","f":"read","key":"x","value":"1","time":8,"slot":4}
+            {"process":5,"type":"invoke","f":"cas","key":"x","value":["1","1"],"time":9}
+            {"process":5,"type":"ok","f":"cas","key":"x","value":["1","1"],"time":10,"slot":5}"#;
+        let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("a history");
+        let report = check(&history, Budget::default());
+        assert_eq!(report.verdict, Verdict::Linearizable);
+        assert!(report.log.is_some());
+    }
+
+    #[test]
+    fn a_few_answers_without_a_place_leave_the_search_short() {
+        let mut history = generate(Shape {
+            values: Some(20),
+            swaps: 20,
+            places: true,
+            ..Shape::new(2000, 40)
+        });
+        let budget = Budget {
+            steps: 1_000_000,
+            ..Budget::default()
+        };
+        for (every, is_decided) in [(50, true), (1, false)] {
+            for operation in history.operations.iter_mut().step_by(every) {
+                operation.place = None;
+            }
+            let verdict = check(&history, budget).verdict;
+            assert_eq!(verdict == Verdict::Linearizable, is_decided, "{verdict:?}");
+        }
+    }
 }
