@@ -513,6 +513,16 @@ impl Fault {
         }
     }
 
+    /// How the names of the files begin that it is about; empty: any, or no file at all.
+    #[must_use]
+    pub fn files(&self) -> &str {
+        match (self, self.moment()) {
+            (Self::BitRot { spots, .. } | Self::SectorError { spots, .. }, _) => &spots.files,
+            (_, Some(Moment::Sync(files) | Moment::Disk(_, files))) => files,
+            _ => "",
+        }
+    }
+
     /// Whose process, disk or clock it is about; none for what links and messages suffer.
     #[must_use]
     pub const fn whose(&self) -> Option<&Who> {

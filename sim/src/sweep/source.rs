@@ -10,8 +10,10 @@ use crate::choices::{CERTAIN, Strategy};
 use crate::plan::{Distribution, Expectation, Network, Plan, Verb};
 use crate::run::{Checks, RunOutcome, RunSpec};
 use crate::scenario::fault::{Fault, Moment, Who};
+use crate::subject::catalog::engine_of_the_library;
 use crate::subject::contract::Links;
 use crate::subject::declared::Contract;
+use crate::subject::kit::cell;
 use crate::subject::process::{Facts, Subject};
 use crate::sweep::settings::{Judges, Target};
 use crate::time::Span;
@@ -231,16 +233,29 @@ fn can_strike(subject: Option<&dyn Subject>, beyond_contract: bool) -> impl Fn(&
     let timeless = subject.is_some_and(|subject| !subject.reads_wall_clock());
     let kept = subject.filter(|_| !beyond_contract);
     let kept = kept.map_or_else(Contract::default, Contract::of);
+    let files = subject.map(Subject::files);
     move |fault| {
         let undone = match fault {
+            // It shows when the file is synced again, and none of a cell's is.
+            Fault::MisdirectedWrite(_) => files == Some(&cell::FILES),
             Fault::ClockJump { .. } => timeless || kept.clocks.wall == Some(Span(0)),
             Fault::ClockDrift { .. } => kept.clocks.drift == Some(0),
             _ => false,
         };
         // Of copies the first alone counts.
         let unseen = kept.links > Links::Datagrams && fault.kind() == Effect::Duplicate.name();
-        finds(fault) && !(undone || unseen)
+        let spared = files.is_some_and(|own| are_anothers(fault.files(), own));
+        finds(fault) && !(undone || unseen || spared)
     }
+}
+
+/// Whether names that begin so are those of the library's engine, and none of a subject's own.
+fn are_anothers(aim: &str, own: &[&str]) -> bool {
+    let hits = |files: &[&str]| {
+        let mut files = files.iter();
+        files.any(|file| file.starts_with(aim) || aim.starts_with(file))
+    };
+    !aim.is_empty() && hits(engine_of_the_library().files()) && !hits(own)
 }
 
 /// Whether what a fault aims at can be made out in this subject, or in any. Messages that nobody can
@@ -333,8 +348,9 @@ mod tests {
     use super::*;
     use crate::ids::{FaultNumber, Node};
     use crate::plan::{Step, When};
-    use crate::scenario::fault::{Aim, Boundary, MessageFault, Who};
+    use crate::scenario::fault::{Aim, Boundary, MessageFault, Spots, Who};
     use crate::subject::abd::Abd;
+    use crate::subject::ping::Ping;
     use crate::subject::synod::Synod;
     use crate::world::testing;
 
@@ -421,6 +437,31 @@ mod tests {
         };
         assert_eq!(lost("accept"), ["lose"]);
         assert!(lost("another's").is_empty(), "it has no such message");
+    }
+
+    #[test]
+    fn nobody_is_asked_for_damage_to_the_files_of_another_engine_or_for_sessions_that_it_has_not() {
+        let rot = |files: &str| Fault::BitRot {
+            who: Who::All,
+            spots: Spots::anywhere(1).of(files),
+        };
+        let kill = |files: &str| Fault::Kill {
+            who: Who::All,
+            boundary: Boundary::Before(Moment::Sync(files.to_owned())),
+        };
+        for (fault, asked) in [
+            (rot(""), [true, true]),
+            (rot("log-"), [true, false]),
+            (rot("cell"), [true, true]),
+            (kill("promise"), [true, false]),
+            (Fault::MisdirectedWrite(Who::All), [true, false]),
+        ] {
+            let plan = testing::with(&[(100, 100, fault)]);
+            let is_asked = |subject| !planned(&plan, Some(subject), 0).is_empty();
+            assert_eq!([&Synod as &dyn Subject, &Abd].map(is_asked), asked);
+        }
+        let can = |subject| Milestone::SessionReopened.can_show(subject);
+        assert_eq!([&Abd as &dyn Subject, &Ping].map(can), [true, false]);
     }
 
     #[test]

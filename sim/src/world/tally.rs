@@ -177,6 +177,7 @@ impl Milestone {
         match self {
             Self::LeaderChanged | Self::Elected | Self::TwoLeadersAlive => subject.has_leader(),
             Self::Campaigned => subject.has_leader() && subject.reader().is_some(),
+            Self::SessionReopened => subject.dialect().register(0).is_some(),
             _ => !self.is_seen_in_facts() || subject.tells_facts() == Facts::All,
         }
     }
