@@ -92,6 +92,10 @@ impl<const S: bool> Storage<Command<S>> for Shared<S> {
     }
 
     fn append_entries(&mut self, entries: Vec<Command<S>>) -> StorageResult<()> {
+        // The crate flushes its batch by a timer, empty or not: that is nothing for heartbeats to wait for.
+        if entries.is_empty() {
+            return Ok(());
+        }
         self.put(None, entries)
     }
 

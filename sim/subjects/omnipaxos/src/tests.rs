@@ -50,7 +50,8 @@ fn with_snapshots_what_was_acknowledged_is_lost() {
         judges: Some(Judges::Client),
         ..Settings::default()
     };
-    passes("", "storage/power-loss-in-recovery", 0..1, settings);
+    let folder = env!("CARGO_MANIFEST_DIR");
+    passes(folder, "found/delta-snapshot.toml", 33..34, settings);
 }
 
 #[test]
