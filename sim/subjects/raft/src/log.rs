@@ -18,13 +18,12 @@ const IDS: Ids = Ids { apart: 10 };
 
 /// By raft's number of the type. Where the library of scenarios has a name for what a message does,
 /// it is called so: an append is an `accept`, a request for a vote a `prepare`, one before the vote a
-/// `canvass`, a snapshot a `catch-up-reply`. The types that are said only within a replica lend their
-/// places to names of the library that raft has no message for.
+/// `canvass`, a snapshot a `catch-up-reply`.
 #[rustfmt::skip]
 const KINDS: [&str; 19] = [
-    "reject", "resign", "propose", "accept", "accepted", "prepare", "promise", "catch-up-reply",
-    "heartbeat", "heartbeat-reply", "catch-up", "unused-11", "unused-12", "transfer-leader",
-    "timeout-now", "read-index", "read-index-reply", "canvass", "canvass-reply",
+    "hup", "beat", "propose", "accept", "accepted", "prepare", "promise", "catch-up-reply",
+    "heartbeat", "heartbeat-reply", "unreachable", "snap-status", "check-quorum",
+    "transfer-leader", "timeout-now", "read-index", "read-index-reply", "canvass", "canvass-reply",
 ];
 
 pub struct Raft {
