@@ -203,7 +203,7 @@ fn write(
             failure.repro = Some(repro_path(&failure.fingerprint));
         }
     }
-    keep_first(&summary.failures, &folder).map_err(failed)?;
+    keep_first(&whole, &summary.failures, &folder).map_err(failed)?;
     folder.finish(&summary, &whole.title()).map_err(failed)?;
     Ok((whole, summary))
 }

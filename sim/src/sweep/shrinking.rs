@@ -41,13 +41,14 @@ pub fn shrink_failures(
     folder: &Folder,
 ) -> Result<Vec<Option<Became>>, String> {
     let failed = |error| format!("{}: {error}", folder.path().display());
-    keep_first(failures, folder).map_err(failed)?;
+    keep_first(info, failures, folder).map_err(failed)?;
     let roster = Roster::of(info);
     let mut items = failures
         .iter()
         .enumerate()
+        .filter(|(_, failure)| !info.is_known(failure))
         .take(MOST)
-        .filter(|(_, failure)| can_be_tried(failure) && !info.is_known(failure))
+        .filter(|(_, failure)| can_be_tried(failure))
         .map(|(number, failure)| Item {
             number: number as u64,
             target: roster.repeat(&failure.scenario, failure.seed),
@@ -80,8 +81,9 @@ pub fn shrink_failures(
 ///
 /// # Errors
 /// When a file cannot be taken away.
-pub fn keep_first(failures: &[Failure], folder: &Folder) -> io::Result<()> {
-    for failure in failures.iter().skip(MOST) {
+pub fn keep_first(info: &RunInfo, failures: &[Failure], folder: &Folder) -> io::Result<()> {
+    let counting = failures.iter().filter(|failure| !info.is_known(failure));
+    for failure in counting.skip(MOST) {
         remove(fs::remove_file(
             folder.of_failure(&failure.fingerprint).join(SHRUNK),
         ))?;
