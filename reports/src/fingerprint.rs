@@ -13,7 +13,11 @@ pub const BEYOND_CONTRACT: &str = "beyond the contract: ";
 #[must_use]
 pub fn fingerprint(check: &str, message: &str) -> String {
     let (text, site) = split_site(message);
-    let key = format!("{check}\n{}\n{}", normalise(text), site.unwrap_or_default());
+    let key = format!(
+        "{check}\n{}\n{}",
+        normalise(text),
+        site.map_or("", anywhere)
+    );
     let name: String = check
         .chars()
         .map(|c| {
@@ -140,6 +144,13 @@ fn collapse(words: &mut Vec<String>) {
     }
 }
 
+/// A site as every machine has it: without the folder in which cargo keeps the sources of other people's crates.
+fn anywhere(site: &str) -> &str {
+    let kept = ["/registry/src/", "/git/checkouts/"].into_iter();
+    let mut below = kept.filter_map(|folder| site.split_once(folder)?.1.split_once('/'));
+    below.next().map_or(site, |(_, rest)| rest)
+}
+
 /// Splits a panic's message from its place at the end, `(engine/src/x.rs:12)`.
 #[must_use]
 pub fn split_site(message: &str) -> (&str, Option<&str>) {
@@ -155,6 +166,24 @@ pub fn split_site(message: &str) -> (&str, Option<&str>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_panic_in_another_crate_is_the_same_on_every_machine() {
+        let at = |site: &str| fingerprint("panic", &format!("boom ({site})"));
+        let here = at("/home/me/.cargo/registry/src/one-1a/raft-0.7.0/src/raft.rs:7");
+        assert_eq!(
+            here,
+            at("/cache/registry/src/other-2b/raft-0.7.0/src/raft.rs:7")
+        );
+        assert_ne!(
+            here,
+            at("/cache/registry/src/other-2b/raft-0.7.0/src/raft.rs:8")
+        );
+        assert_eq!(
+            at("/home/me/.cargo/git/checkouts/raft-1a/0123abc/src/raft.rs:7"),
+            at("/cache/git/checkouts/raft-1a/0123abc/src/raft.rs:7")
+        );
+    }
 
     #[test]
     fn particulars_do_not_count() {
