@@ -151,20 +151,25 @@ mod tests {
 
     #[test]
     fn an_order_along_the_known_places_does_not_excuse_the_log() {
-        // The unknown write has a place, and no read shows it.
-        let lines = r#"{"process":1,"type":"invoke","f":"write","key":"x","value":"1","time":1}
-            {"process":1,"type":"ok","f":"write","key":"x","value":"1","time":2,"slot":1}
-            {"process":2,"type":"invoke","f":"write","key":"x","value":"2","time":3}
-            {"process":2,"type":"info","f":"write","key":"x","value":"2","time":4,"slot":2}
-            {"process":3,"type":"invoke","f":"read","key":"x","time":5}
-            {"process":4,"type":"invoke","f":"read","key":"x","time":6}
-            {"process":3,"type":"ok","f":"read","key":"x","value":"1","time":7,"slot":3}
-            {"process":4,"type":"ok","f":"read","key":"x","value":"1","time":8,"slot":4}
-            {"process":5,"type":"invoke","f":"cas","key":"x","value":["1","1"],"time":9}
-            {"process":5,"type":"ok","f":"cas","key":"x","value":["1","1"],"time":10,"slot":5}"#;
+        // The unknown write took effect later than its place says. A value is written twice, so zones cannot decide.
+        let lines = r#"{"process":0,"type":"invoke","f":"write","key":"x","value":"1","time":1}
+            {"process":0,"type":"ok","f":"write","key":"x","value":"1","time":2,"slot":1}
+            {"process":1,"type":"invoke","f":"write","key":"x","value":"2","time":3}
+            {"process":1,"type":"info","f":"write","key":"x","value":"2","time":4,"slot":2}
+            {"process":2,"type":"invoke","f":"read","key":"x","value":null,"time":5}
+            {"process":4,"type":"invoke","f":"read","key":"x","value":null,"time":6}
+            {"process":2,"type":"ok","f":"read","key":"x","value":"1","time":8,"slot":3}
+            {"process":4,"type":"ok","f":"read","key":"x","value":"1","time":9,"slot":4}
+            {"process":3,"type":"invoke","f":"read","key":"x","value":null,"time":10}
+            {"process":3,"type":"ok","f":"read","key":"x","value":"2","time":11,"slot":5}
+            {"process":0,"type":"invoke","f":"write","key":"x","value":"1","time":20}
+            {"process":0,"type":"ok","f":"write","key":"x","value":"1","time":21,"slot":6}
+            {"process":2,"type":"invoke","f":"read","key":"x","value":null,"time":22}
+            {"process":2,"type":"ok","f":"read","key":"x","value":"1","time":23,"slot":6}"#;
         let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("a history");
         let report = check(&history, Budget::default());
         assert_eq!(report.verdict, Verdict::Linearizable);
+        assert_eq!(report.methods[..2], [0, 0], "only a search can say so");
         assert!(report.log.is_some());
     }
 
