@@ -10,7 +10,7 @@ use crate::check::linearizability::repair::repair;
 use crate::check::linearizability::restriction::{certified, refuted};
 use crate::check::linearizability::search::Ending;
 use crate::check::linearizability::turns::InTurn;
-use crate::check::linearizability::witness::{Refuted, along_the_log, log_order, replay};
+use crate::check::linearizability::witness::{Refuted, log_order, replay};
 use crate::check::linearizability::zones::{Zones, zones};
 
 /// Which algorithm decided.
@@ -31,13 +31,6 @@ pub enum Method {
 impl Method {
     /// Their names, by number.
     pub const NAMES: [&str; 5] = ["witness", "zones", "search", "depth", "unique"];
-
-    const fn of(part: Part) -> Self {
-        match part {
-            Part::Breadth => Self::Search,
-            Part::Depth => Self::Depth,
-        }
-    }
 }
 
 /// What became of a partition.
@@ -67,34 +60,32 @@ pub enum Answer {
     Unknown(Exhausted),
 }
 
-/// Tries the log's order if there is one, then zones, then a search along what is known of the log's order, and
-/// then one without it.
+/// Tries the log's order if any of it is known, then zones, then the search.
 pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budget) -> Judged {
-    let mut log = None;
-    if let Some(places) = places {
+    let (mut log, mut spent) = (None, 0);
+    if let Some((order, is_whole)) = places.map(|places| log_order(&partition.steps, places))
+        && (is_whole || !order.is_empty())
+    {
         // Machines are cheap to make and large to keep.
         let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
-        if let Ok(order) = log_order(&partition.steps, places) {
-            let mut replayed = replay(&mut machine, &partition.steps, &order);
-            if let Err(Refuted::Reply { .. }) = replayed
-                && let Some(repaired) = repair(&mut machine, &partition.steps, &order)
-                && replay(&mut machine, &partition.steps, &repaired).is_ok()
-            {
+        let mut replayed = replay(&mut machine, &partition.steps, &order);
+        if let Err(Refuted::Reply { .. } | Refuted::Missing { .. }) = replayed {
+            let repaired;
+            (repaired, spent) = repair(&mut machine, &partition.steps, &order, budget);
+            if repaired.is_some_and(|it| replay(&mut machine, &partition.steps, &it).is_ok()) {
                 replayed = Ok(());
             }
-            match replayed {
-                Ok(()) => {
-                    return Judged {
-                        answer: Answer::Linearizable,
-                        method: Method::Witness,
-                        log,
-                        steps: 0,
-                        certified: false,
-                    };
-                }
-                Err(refuted) => log = Some(refuted),
-            }
         }
+        if replayed.is_ok() {
+            return Judged {
+                answer: Answer::Linearizable,
+                method: Method::Witness,
+                log,
+                steps: spent,
+                certified: false,
+            };
+        }
+        log = replayed.err().filter(|_| is_whole);
     }
     let by_zones = zones(partition);
     let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
@@ -140,16 +131,6 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
             }
         }
     }
-    let (by, spent) = places.map_or((None, 0), |places| along(partition, places, budget));
-    if let Some(method) = by {
-        return Judged {
-            answer: Answer::Linearizable,
-            method,
-            log,
-            steps: spent,
-            certified: false,
-        };
-    }
     let left = Budget {
         steps: budget.steps.saturating_sub(spent),
         ..budget
@@ -162,28 +143,6 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
         steps: spent + judged.steps,
         ..judged
     }
-}
-
-/// Which search finds an order that agrees with the places that there are, with a quarter of the budget, and the steps that
-/// it took. An answer from a replica's memory may have no place, and one such is enough to spoil the log's order.
-pub(super) fn along(
-    partition: &Partition<'_>,
-    places: Places<'_>,
-    budget: Budget,
-) -> (Option<Method>, u64) {
-    let Some(line) = along_the_log(partition, places) else {
-        return (None, 0);
-    };
-    let mut machine = InTurn::new(RegisterMachine::new(&line), &line);
-    let steps = budget.steps / 4;
-    let found = both(
-        &mut machine,
-        &line.steps,
-        &line.events,
-        Budget { steps, ..budget },
-    );
-    let is_found = matches!(found.ending, Ending::Linearizable { .. });
-    (is_found.then_some(Method::of(found.part)), found.steps)
 }
 
 /// Lets both searches decide. Where processes take turns at one time, `judge` looks for an order in
@@ -221,7 +180,10 @@ pub(super) fn searched<K: Machine>(
     };
     Judged {
         answer,
-        method: Method::of(found.part),
+        method: match found.part {
+            Part::Breadth => Method::Search,
+            Part::Depth => Method::Depth,
+        },
         log: None,
         steps: spent + found.steps,
         certified: false,

@@ -8,7 +8,7 @@
 //!
 //! - `partition` puts the operations of one key on a line;
 //! - `turns` keeps the operations of a process in their order where its clock does not;
-//! - `witness` replays the order that the log gives, and leads the searches where it gives a part;
+//! - `witness` replays the order that the log gives, and `repair` puts in what has no place there;
 //! - `zones` decides histories of unique values in n log n;
 //! - `search` (breadth first) and `depth` (depth first) decide everything, for any specification
 //!   (`machine`), with the built-in register (`register`) knowing the future; `portfolio` gives them

@@ -41,8 +41,7 @@ pub struct Timed {
     pub id: u32,
 }
 
-/// By operation: one that overlaps with it and has to take effect first, as the one before it of the same process
-/// does, if that returned at the time of its call.
+/// By operation: the one before it of the same process, if that returned at the time of its call.
 pub type Turns = BTreeMap<u32, u32>;
 
 /// The operations of one key in the order of their calls.

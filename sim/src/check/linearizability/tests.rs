@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
 use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::chain::{Answer, Method, along, judge};
+use crate::check::linearizability::chain::{Answer, Method, judge};
 use crate::check::linearizability::check::Verdict;
 use crate::check::linearizability::depth::depth_first;
 use crate::check::linearizability::exact::ExactMachine;
@@ -16,10 +16,11 @@ use crate::check::linearizability::partition::{OPEN, Partition, Places, Renumber
 use crate::check::linearizability::plain::plain;
 use crate::check::linearizability::portfolio::both;
 use crate::check::linearizability::register::RegisterMachine;
+use crate::check::linearizability::repair::repair;
 use crate::check::linearizability::restriction::{certified, refuted};
 use crate::check::linearizability::search::{Ending, Remember, search};
 use crate::check::linearizability::small::{Drawn, Shape, Small, brute_force, drawn, small};
-use crate::check::linearizability::witness::{Refuted, along_the_log, log_order, replay};
+use crate::check::linearizability::witness::{Refuted, log_order, replay};
 use crate::check::linearizability::zones::{Zones, zones};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
 use crate::history::spec::{Effect, Spec};
@@ -293,30 +294,22 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
             .map(|at| Place::new(at as u64 / 2, (at % 2) as u16))
     };
     if truth {
-        prop_assert_eq!(
-            log_order(steps, &place_of).and_then(|order| replay(&mut machine, steps, &order)),
-            Ok(())
-        );
+        let (order, _) = log_order(steps, &place_of);
+        prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
     }
     let drawn_place = |id: u32| Some(Place::new(drawn[id as usize].point.into(), 0));
-    if let Ok(order) = log_order(steps, &drawn_place)
-        && replay(&mut machine, steps, &order).is_ok()
-    {
+    if replay(&mut machine, steps, &log_order(steps, &drawn_place).0).is_ok() {
         prop_assert!(truth, "a witness where there is none");
         seen.witness += 1;
     }
 
-    // Along places of which some are missing: the right ones, and wrong ones.
-    let some_of = |places: Places<'_>, id: u32| places(id).filter(|_| id % 3 != 1);
-    let right = |id| some_of(&place_of, id);
-    if along_the_log(&partition, &right).is_some() {
-        prop_assert_eq!(
-            along(&partition, &right, Budget::default()).0.is_some(),
-            truth
-        );
+    // Known operations that have lost their right places find others, where no unknown one has to be guessed.
+    if truth && steps.iter().all(|step| step.ret != OPEN) {
+        let (some, _) = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
+        let (repaired, _) = repair(&mut machine, steps, &some, Budget::default());
+        let replayed = repaired.map(|order| replay(&mut machine, steps, &order));
+        prop_assert_eq!(replayed, Some(Ok(())));
     }
-    let (by, _) = along(&partition, &|id| some_of(&drawn_place, id), budget);
-    prop_assert!(truth || by.is_none(), "an order where there is none");
 
     // As it happens.
     if let Some(history) = recorded(&operations, &values) {
@@ -338,7 +331,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         ),
         (truth, truth)
     );
-    for places in [None, Some(&drawn_place as &dyn Fn(u32) -> Option<Place>)] {
+    for places in [None, Some(&drawn_place as Places<'_>)] {
         prop_assert_eq!(
             judge(&partition, places, Budget::default()).answer == Answer::Linearizable,
             truth

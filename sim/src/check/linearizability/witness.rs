@@ -6,7 +6,7 @@
 //! well. A failure says nothing about the history, only about the order.
 
 use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Partition, Places, Step, Turns};
+use crate::check::linearizability::partition::{OPEN, Places, Step};
 use crate::history::recorded::What;
 
 /// Why an order is no witness.
@@ -90,39 +90,10 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
     Err(Refuted::Missing { operation })
 }
 
-/// The log's order. Unknown operations without a place did not take effect.
-///
-/// # Errors
-/// An operation of known outcome without a place, so that there is no such order.
-pub fn log_order(steps: &[Step], places: Places<'_>) -> Result<Vec<u32>, Refuted> {
-    match placed(steps, places) {
-        (order, None) => Ok(order),
-        (_, Some(operation)) => Err(Refuted::Missing { operation }),
-    }
-}
-
-/// The same line, on which known operations with places take turns in the log's order: a search has only the others to
-/// put somewhere. What has an order there has one here. None where that says nothing new, or others take turns.
-#[must_use]
-pub fn along_the_log<'a>(line: &Partition<'a>, places: Places<'_>) -> Option<Partition<'a>> {
-    let (mut order, _) = placed(&line.steps, places);
-    let step = |operation: u32| line.steps[operation as usize];
-    // The searches leave out what is unknown where nothing shows it, so nothing may wait for that.
-    order.retain(|operation| step(*operation).ret != OPEN);
-    let pairs = order.windows(2).map(|pair| (pair[1], pair[0]));
-    let turns: Turns = pairs
-        .filter(|(later, before)| step(*before).ret > step(*later).call)
-        .collect();
-    (line.turns.is_empty() && !turns.is_empty()).then(|| Partition {
-        turns,
-        ..line.clone()
-    })
-}
-
-/// The operations that have a place, by it; at the same place reads behind what they follow, and among themselves
-/// by their calls. And the first of known outcome that has none.
-fn placed(steps: &[Step], places: Places<'_>) -> (Vec<u32>, Option<u32>) {
-    let (mut placed, mut missing) = (Vec::with_capacity(steps.len()), None);
+/// The log's order: the operations that have a place, by it; at the same place reads behind what they follow, and
+/// among themselves by their calls. And whether it has all of known outcome.
+pub fn log_order(steps: &[Step], places: Places<'_>) -> (Vec<u32>, bool) {
+    let (mut placed, mut is_whole) = (Vec::with_capacity(steps.len()), true);
     for (operation, step) in (0u32..).zip(steps) {
         match places(step.id) {
             Some(place) => placed.push((
@@ -130,8 +101,7 @@ fn placed(steps: &[Step], places: Places<'_>) -> (Vec<u32>, Option<u32>) {
                 matches!(step.what, What::Read(_) | What::Differs(_)),
                 operation,
             )),
-            None if step.ret == OPEN => {}
-            None => missing = missing.or(Some(operation)),
+            None => is_whole &= step.ret == OPEN,
         }
     }
     if !placed.is_sorted() {
@@ -139,7 +109,7 @@ fn placed(steps: &[Step], places: Places<'_>) -> (Vec<u32>, Option<u32>) {
         placed.sort();
     }
     let order = placed.into_iter().map(|(_, _, operation)| operation);
-    (order.collect(), missing)
+    (order.collect(), is_whole)
 }
 
 #[cfg(test)]
@@ -150,7 +120,7 @@ mod tests {
     use crate::history::input::{Format, Model, read};
 
     #[test]
-    fn an_order_along_the_known_places_does_not_excuse_the_log() {
+    fn an_order_that_a_search_finds_does_not_excuse_the_log() {
         // The unknown write took effect later than its place says. A value is written twice, so zones cannot decide.
         let lines = r#"{"process":0,"type":"invoke","f":"write","key":"x","value":"1","time":1}
             {"process":0,"type":"ok","f":"write","key":"x","value":"1","time":2,"slot":1}
