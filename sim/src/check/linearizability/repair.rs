@@ -19,14 +19,6 @@ use crate::check::linearizability::partition::{OPEN, Step};
 /// Longer chains are left to the search.
 const CHAIN_MAX: usize = 4;
 
-/// A chain of unknown operations that leads to a state.
-struct Reached {
-    state: u32,
-    /// Its last operation, and the chain before it.
-    last: Option<(u32, usize)>,
-    length: usize,
-}
-
 /// The beginning of an order.
 #[derive(Clone, Default)]
 struct Prefix {
@@ -148,36 +140,22 @@ fn explain<K: Machine>(
     prefix: &Prefix,
     operation: u32,
 ) -> Option<(Vec<u32>, u32)> {
-    let mut reached = vec![Reached {
-        state: prefix.state,
-        last: None,
-        length: 0,
-    }];
+    let may_come = |unknown: &&u32| steps[**unknown as usize].call < prefix.due;
+    let mut reached = vec![(Vec::new(), prefix.state)];
     let mut at = 0;
-    while let Some(&Reached { state, length, .. }) = reached.get(at) {
-        for &unknown in
-            (prefix.unknown.iter()).filter(|unknown| steps[**unknown as usize].call < prefix.due)
-        {
-            let Some(next) = machine.step(state, unknown, 0) else {
-                continue;
-            };
-            if length == CHAIN_MAX || reached.iter().any(|known| known.state == next) {
-                continue;
-            }
-            reached.push(Reached {
-                state: next,
-                last: Some((unknown, at)),
-                length: length + 1,
-            });
-            if let Some(behind) = machine.step(next, operation, 0) {
-                let mut chain = Vec::new();
-                let mut link = reached.len() - 1;
-                while let Some((unknown, before)) = reached[link].last {
-                    chain.push(unknown);
-                    link = before;
+    while let Some((chain, state)) = reached.get(at).cloned()
+        && chain.len() < CHAIN_MAX
+    {
+        for unknown in prefix.unknown.iter().filter(may_come) {
+            if !chain.contains(unknown)
+                && let Some(next) = machine.step(state, *unknown, 0)
+                && reached.iter().all(|(_, known)| *known != next)
+            {
+                let longer = [&chain[..], &[*unknown]].concat();
+                if let Some(behind) = machine.step(next, operation, 0) {
+                    return Some((longer, behind));
                 }
-                chain.reverse();
-                return Some((chain, behind));
+                reached.push((longer, next));
             }
         }
         at += 1;
@@ -241,5 +219,23 @@ mod tests {
             seen("nothing like it").0,
             Verdict::NotLinearizable { .. }
         ));
+    }
+
+    #[test]
+    fn an_unknown_append_takes_effect_once() {
+        let is_linearizable = |value| {
+            let mut online = Online::new();
+            online.invoke(1, &call(Action::Append(text("a"))), 1);
+            online.unknown(1);
+            online.invoke(2, &call(Action::Get), 2);
+            online.ok(
+                2,
+                Return::Value(Some(text(value))),
+                Some(Place::after(7)),
+                3,
+            );
+            online.verdict(Budget::default()).verdict == Verdict::Linearizable
+        };
+        assert_eq!(["a", "aa"].map(is_linearizable), [true, false]);
     }
 }

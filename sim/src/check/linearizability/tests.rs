@@ -322,7 +322,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         );
     }
 
-    // The chain, with the right places, wrong ones, and none.
+    // The chain, with the right places; wrong ones for all, for some, and for the known; and none.
     let judged = judge(&partition, Some(&place_of), Budget::default());
     prop_assert_eq!(
         (
@@ -331,7 +331,11 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         ),
         (truth, truth)
     );
-    for places in [None, Some(&drawn_place as Places<'_>)] {
+    let some = |id| drawn_place(id).filter(|_| id % 3 != 1);
+    let is_known = |id| (operations.iter()).any(|one| one.id == id && one.ret != NEVER);
+    let known = |id| drawn_place(id).filter(|_| is_known(id));
+    let wrong: [Places<'_>; 3] = [&drawn_place, &some, &known];
+    for places in wrong.map(Some).into_iter().chain([None]) {
         prop_assert_eq!(
             judge(&partition, places, Budget::default()).answer == Answer::Linearizable,
             truth

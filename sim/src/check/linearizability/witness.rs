@@ -54,10 +54,13 @@ impl Refuted {
 ///
 /// # Errors
 /// The first thing that keeps it from being a witness.
+///
+/// # Panics
+/// When it has an operation twice: that is no order, and the fault of whoever made it.
 pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
     let mut state = machine.initial();
     let mut latest: Option<u32> = None;
-    let mut known = 0;
+    let mut is_placed = vec![false; steps.len()];
     for &operation in order {
         let step = &steps[operation as usize];
         if let Some(earlier) = latest
@@ -71,23 +74,15 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
         if latest.is_none_or(|earlier| steps[earlier as usize].call < step.call) {
             latest = Some(operation);
         }
-        known += usize::from(step.ret != OPEN);
+        let is_again = std::mem::replace(&mut is_placed[operation as usize], true);
+        assert!(!is_again, "an order has each operation once");
         state = machine
             .step(state, operation, 0)
             .ok_or(Refuted::Reply { operation })?;
     }
-    if known == steps.iter().filter(|step| step.ret != OPEN).count() {
-        return Ok(());
-    }
-    let mut placed = vec![false; steps.len()];
-    for &operation in order {
-        placed[operation as usize] = true;
-    }
-    let operation = (0u32..)
-        .zip(steps)
-        .find(|(at, step)| step.ret != OPEN && !placed[*at as usize])
-        .map_or(0, |(at, _)| at);
-    Err(Refuted::Missing { operation })
+    let is_missing = |at: &u32| steps[*at as usize].ret != OPEN && !is_placed[*at as usize];
+    let missing = (0u32..).take(steps.len()).find(is_missing);
+    missing.map_or(Ok(()), |operation| Err(Refuted::Missing { operation }))
 }
 
 /// The log's order: the operations that have a place, by it; at the same place reads behind what they follow, and
