@@ -21,6 +21,7 @@ use crate::cli::summary::{again, print_summary, say_how_to_repeat, tell_github, 
 use crate::cli::terminal::{self, fail, invocation, print, quoted, say, warn};
 use crate::cli::track::TrackOptions;
 use crate::cli::{exit, units};
+use crate::run;
 use crate::sweep::calendar;
 use crate::sweep::coordinator::{self, Audience, Conduct, Outcome};
 use crate::sweep::folder::{self, Folder, JUNIT, RunInfo};
@@ -32,6 +33,7 @@ use crate::sweep::roster::Roster;
 use crate::sweep::seeds::{Seeds, SeedsArgument, Shard};
 use crate::sweep::shelf;
 use crate::sweep::shrinking::shrink_failures;
+use crate::verdict::{EXPECTATION, PANIC};
 
 /// Arguments of `sweep`.
 #[derive(Args, Clone, Debug)]
@@ -247,7 +249,9 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     info.shrink = arguments.shrink.unwrap_or(profile.shrink()) * 1_000_000;
     if let Some(file) = &arguments.known {
         let (known, past) = known::read(file)?;
-        for sentence in [past, known::misspelt(&known, &info.scenarios)].concat() {
+        let checks: Vec<_> = run::checks().chain([EXPECTATION, PANIC]).collect();
+        let scenarios = known::misspelt(&known, &info.scenarios);
+        for sentence in [past, scenarios, known::misspelt_checks(&known, &checks)].concat() {
             warn(&sentence);
         }
         info.known = known;

@@ -105,6 +105,20 @@ pub fn misspelt(known: &[Known], swept: &[String]) -> Vec<String> {
     strange.filter_map(hint).collect()
 }
 
+/// A sentence for each name of a check that is none of these, and nearly one. A subject may have checks of its own.
+#[must_use]
+pub fn misspelt_checks(known: &[Known], checks: &[&str]) -> Vec<String> {
+    let hint = |name: &str| {
+        let near = (checks.iter()).find(|own| strsim::osa_distance(name, own) <= 2)?;
+        Some(format!(
+            "failures of `{name}` are known, and no check is called so; there is `{near}`"
+        ))
+    };
+    let named = known.iter().map(|known| known.fingerprint.as_str());
+    let strange = named.filter(|name| !checks.contains(name));
+    strange.filter_map(hint).collect()
+}
+
 fn is_day(text: &str) -> bool {
     let parts: Vec<&str> = text.split('-').collect();
     let [year, month, day] = &parts[..] else {
@@ -158,6 +172,19 @@ mod tests {
         let near = ["some/disc", "disk", "some/", "some/disk.toml"];
         assert_eq!(near.map(hints), [1; 4]);
         assert_eq!(["some/disk", "other/thing"].map(hints), [0; 2]);
+    }
+
+    #[test]
+    fn a_check_that_is_nearly_one_of_a_run_is_pointed_out() {
+        let hints = |name: &str| {
+            let text = format!(
+                "[[known]]\nfingerprint = {name:?}\nscenarios = [\"a\"]\nreason = \"#7\"\nuntil = \"2030-01-01\"\n"
+            );
+            let (known, _) = of(&text, "2026-01-01").expect("it can be read");
+            misspelt_checks(&known, &["last-quorum-audit", "progress"]).len()
+        };
+        assert_eq!(["progres", "last_quorum_audit"].map(hints), [1; 2]);
+        assert_eq!(["progress", "progress-1a2b3c4d", "own"].map(hints), [0; 3]);
     }
 
     #[test]
