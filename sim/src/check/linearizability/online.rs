@@ -154,12 +154,13 @@ impl Online {
         let mut builder = Builder::default();
         builder.history.operations.reserve(self.operations);
         for ended in self.ended.iter().flat_map(|piece| piece.iter()) {
-            let place = ended
-                .place
-                .or_else(|| self.learned.get(&ended.process).copied());
-            let late = match ended.reply {
-                Reply::Unknown => self.late.get(&ended.process),
-                Reply::Returned(_) | Reply::Failed => None,
+            // What comes late is of the last operation of its process.
+            let (place, late) = match ended.reply {
+                Reply::Unknown => (
+                    self.learned.get(&ended.process).copied(),
+                    self.late.get(&ended.process),
+                ),
+                Reply::Returned(_) | Reply::Failed => (ended.place, None),
             };
             match late {
                 None => builder.add(ended.process, &ended.call, ended.times, &ended.reply, place),
@@ -442,6 +443,21 @@ pub(super) mod tests {
             let verdict = online.verdict(Budget::default()).verdict;
             assert_eq!(verdict == Verdict::Linearizable, linearizable);
         }
+    }
+
+    #[test]
+    fn a_late_place_is_not_that_of_an_earlier_operation_of_its_process() {
+        let mut online = Online::new();
+        online.invoke(1, &call("x", Action::Delete), 1);
+        online.ok(1, Return::Done, None, 2);
+        online.invoke(1, &call("x", Action::Delete), 3);
+        online.unknown(1);
+        let place = Some(Place::new(7, 0));
+        online.late(1, Return::Done, place, 4);
+        let places: Vec<_> = (online.history().operations.iter())
+            .map(|one| one.place)
+            .collect();
+        assert_eq!(places, [None, place]);
     }
 
     #[test]
