@@ -3,7 +3,7 @@
 use crate::check::linearizability::budget::{Budget, Exhausted};
 use crate::check::linearizability::contradiction::Contradiction;
 use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{Partition, Places};
+use crate::check::linearizability::partition::{OPEN, Partition, Places, Step};
 use crate::check::linearizability::portfolio::{Part, both};
 use crate::check::linearizability::register::RegisterMachine;
 use crate::check::linearizability::repair::repair;
@@ -40,8 +40,8 @@ pub struct Judged {
     pub answer: Answer,
     /// Who gave it.
     pub method: Method,
-    /// Why the log's order is no linearization, where there is such an order. That is a finding of
-    /// its own.
+    /// Why the log's order is no linearization, where no operation without a place can be the reason. That is
+    /// a finding of its own.
     pub log: Option<Refuted>,
     /// How many steps the searches took.
     pub steps: u64,
@@ -62,31 +62,58 @@ pub enum Answer {
 
 /// Tries the log's order if any of it is known, then zones, then the search.
 pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budget) -> Judged {
-    let (mut log, mut spent) = (None, 0);
-    if let Some((order, is_whole)) = places.map(|places| log_order(&partition.steps, places))
-        && (is_whole || !order.is_empty())
-    {
-        // Machines are cheap to make and large to keep.
-        let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
-        let mut replayed = replay(&mut machine, &partition.steps, &order);
-        if let Err(Refuted::Reply { .. } | Refuted::Missing { .. }) = replayed {
-            let repaired;
-            (repaired, spent) = repair(&mut machine, &partition.steps, &order, budget);
-            if repaired.is_some_and(|it| replay(&mut machine, &partition.steps, &it).is_ok()) {
-                replayed = Ok(());
-            }
-        }
-        if replayed.is_ok() {
-            return Judged {
-                answer: Answer::Linearizable,
-                method: Method::Witness,
-                log,
-                steps: spent,
-                certified: false,
-            };
-        }
-        log = replayed.err().filter(|_| is_whole);
+    let (witnessed, spent) = places.map_or((Err(None), 0), |it| by_the_log(partition, it, budget));
+    let Err(log) = witnessed else {
+        return Judged {
+            answer: Answer::Linearizable,
+            method: Method::Witness,
+            log: None,
+            steps: spent,
+            certified: false,
+        };
+    };
+    let left = Budget {
+        steps: budget.steps.saturating_sub(spent),
+        ..budget
+    };
+    let judged = without_the_log(partition, left);
+    Judged {
+        log,
+        steps: spent + judged.steps,
+        ..judged
     }
+}
+
+/// Whether the log's order is a witness, as it is or repaired; if not, what is certainly wrong with it. And the steps
+/// that its repair took.
+fn by_the_log(
+    partition: &Partition<'_>,
+    places: Places<'_>,
+    budget: Budget,
+) -> (Result<(), Option<Refuted>>, u64) {
+    let steps = &partition.steps;
+    let order = log_order(steps, places);
+    if order.is_empty() && steps.iter().any(|step| step.ret != OPEN) {
+        return (Err(None), 0);
+    }
+    // Machines are cheap to make and large to keep.
+    let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
+    let by = match replay(&mut machine, steps, &order) {
+        Ok(()) => return (Ok(()), 0),
+        Err(refuted @ Refuted::RealTime { .. }) => return (Err(Some(refuted)), 0),
+        Err(Refuted::Reply { operation } | Refuted::Missing { operation }) => operation,
+    };
+    // What has no place may explain it, also in ways that repair does not try.
+    let may_explain = |step: &Step| step.call < steps[by as usize].ret && places(step.id).is_none();
+    if !steps.iter().any(may_explain) {
+        return (Err(Some(Refuted::Reply { operation: by })), 0);
+    }
+    let (repaired, spent) = repair(&mut machine, steps, &order, budget);
+    let is_witness = repaired.is_some_and(|order| replay(&mut machine, steps, &order).is_ok());
+    (is_witness.then_some(()).ok_or(None), spent)
+}
+
+fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
     let by_zones = zones(partition);
     let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
     match by_zones {
@@ -100,7 +127,7 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
                 return Judged {
                     answer: Answer::Linearizable,
                     method: Method::Zones,
-                    log,
+                    log: None,
                     steps: 0,
                     certified: false,
                 };
@@ -112,7 +139,7 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
             return Judged {
                 answer: Answer::NotLinearizable(Some(contradiction)),
                 method: Method::Zones,
-                log,
+                log: None,
                 steps: 0,
                 certified: certified == Some(true),
             };
@@ -124,25 +151,14 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
                 return Judged {
                     answer: Answer::NotLinearizable(Some(contradiction)),
                     method: Method::Zones,
-                    log,
+                    log: None,
                     steps: 0,
                     certified: certified == Some(true),
                 };
             }
         }
     }
-    let left = Budget {
-        steps: budget.steps.saturating_sub(spent),
-        ..budget
-    };
-    let judged = searched(&mut machine, partition, left, |line, budget| {
-        judge(line, None, budget)
-    });
-    Judged {
-        log,
-        steps: spent + judged.steps,
-        ..judged
-    }
+    searched(&mut machine, partition, budget, without_the_log)
 }
 
 /// Lets both searches decide. Where processes take turns at one time, `judge` looks for an order in

@@ -3,18 +3,19 @@
 //! Most of unknown outcome took effect just before the first operation that says something which the
 //! order cannot explain without them. So the order is replayed, and where an outcome does not fit, the
 //! shortest chain of unplaced unknown operations that makes it fit is put in. One of known outcome,
-//! as an answer from a replica's memory may be, has to go somewhere: it is put as late as it can be, and
-//! earlier where that leads nowhere.
+//! as an answer from a replica's memory may be, has to go somewhere: a read where it first fits, and
+//! anything else as late as it can be, and earlier where that leads nowhere.
 //!
 //! What comes out is only a proposal: [`replay`](super::witness::replay) judges it like any other
 //! order, real time included, so a wrong guess costs time and nothing else.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use crate::check::linearizability::budget::Budget;
 use crate::check::linearizability::machine::Machine;
 use crate::check::linearizability::partition::{OPEN, Step};
+use crate::history::spec::Effect;
 
 /// Longer chains are left to the search.
 const CHAIN_MAX: usize = 4;
@@ -26,52 +27,28 @@ struct Prefix {
     length: usize,
     placed: usize,
     state: u32,
-    /// The earliest return of an operation that it lacks: what comes next was called before.
+    /// The latest call of an operation that it has, and the earliest return of one that it lacks: what comes next was
+    /// called before that.
+    now: u32,
     due: u32,
-    /// Of the known operations without a place: how many were called before that, and which of them it lacks.
+    /// Of the known operations without a place: how many were called by then, and which of them it lacks.
     called: usize,
     open: Vec<u32>,
-    /// The unknown operations without a place that it lacks.
+    /// The unknown operations without a place that it lacks, by their calls.
     unknown: Rc<Vec<u32>>,
 }
 
-impl Prefix {
-    /// Takes an operation, behind unknown ones if it needs them. None when it does not fit.
-    fn take<K: Machine>(
-        &mut self,
-        machine: &mut K,
-        steps: &[Step],
-        operation: u32,
-        into: &mut Vec<u32>,
-    ) -> Option<()> {
-        into.truncate(self.length);
-        if let Some(next) = machine.step(self.state, operation, 0) {
-            self.state = next;
-        } else {
-            let (chain, next) = explain(machine, steps, self, operation)?;
-            Rc::make_mut(&mut self.unknown).retain(|unknown| !chain.contains(unknown));
-            into.extend(chain);
-            self.state = next;
-        }
-        into.push(operation);
-        self.length = into.len();
-        self.placed += usize::from(!self.open.contains(&operation));
-        self.open.retain(|open| *open != operation);
-        Some(())
-    }
-
-    /// Opens those of the `known` that may come next, given the earliest return in the rest of the log's order.
-    fn admit(&mut self, steps: &[Step], known: &[u32], earliest: u32) {
-        let returns = self.open.iter().map(|open| steps[*open as usize].ret);
-        self.due = returns.fold(earliest, u32::min);
-        while let Some(&next) = known.get(self.called)
-            && steps[next as usize].call < self.due
-        {
-            self.due = self.due.min(steps[next as usize].ret);
-            self.open.push(next);
-            self.called += 1;
-        }
-    }
+/// What all prefixes share.
+struct Repair<'a, K> {
+    machine: &'a mut K,
+    steps: &'a [Step],
+    /// The known operations without a place, by their calls.
+    known: Vec<u32>,
+    /// The operations of the prefix that is being tried.
+    repaired: Vec<u32>,
+    /// The steps that guesses have taken, and how many they may.
+    spent: u64,
+    most: u64,
 }
 
 /// An order that may be a witness, made of the log's order, and the steps that were spent on guesses. None when an
@@ -89,7 +66,7 @@ pub fn repair<K: Machine>(
         earliest[at] = earliest[at + 1].min(steps[operation as usize].ret);
     }
     let unplaced = (0u32..).zip(is_placed).filter(|(_, is_placed)| !is_placed);
-    let (unknown, known): (Vec<u32>, Vec<u32>) = unplaced
+    let (unknown, known) = unplaced
         .map(|(operation, _)| operation)
         .partition(|operation| steps[*operation as usize].ret == OPEN);
     let empty = Prefix {
@@ -97,32 +74,41 @@ pub fn repair<K: Machine>(
         unknown: Rc::new(unknown),
         ..Prefix::default()
     };
-    let mut repaired = Vec::with_capacity(steps.len());
+    let mut repair = Repair {
+        machine,
+        steps,
+        known,
+        repaired: Vec::with_capacity(steps.len()),
+        spent: 0,
+        most: budget.steps / 4,
+    };
     // Each with the operation that is to follow it. The last is tried first.
     let mut ways = vec![(empty, None)];
-    let (mut seen, mut spent, mut bytes) = (BTreeSet::new(), 0, 0);
+    let (mut seen, mut bytes) = (BTreeSet::new(), 0);
     while let Some((mut prefix, next)) = ways.pop()
-        && spent <= budget.steps / 4
+        && repair.spent <= repair.most
         && bytes <= budget.bytes / 4
     {
-        if next.is_some_and(|next| prefix.take(machine, steps, next, &mut repaired).is_none()) {
-            if !ways.is_empty() {
-                spent += (prefix.unknown.len() as u64).pow(2);
-            }
+        if next.is_some_and(|next| !repair.take(&mut prefix, next)) {
             continue;
         }
-        prefix.admit(steps, &known, earliest[prefix.placed]);
+        repair.admit(earliest[prefix.placed], &mut prefix);
         let Prefix { placed, open, .. } = &prefix;
         if *placed == order.len() && open.is_empty() {
-            return (Some(repaired), spent);
+            return (Some(repair.repaired), repair.spent);
         }
-        // Without such operations there is one way, and nothing to guess.
-        if !known.is_empty() {
+        // What only reads, and fits, takes nothing away from the others.
+        if let Some(&read) = open.iter().find(|open| repair.reads(&prefix, **open)) {
+            ways.push((prefix, Some(read)));
+            continue;
+        }
+        // Without known operations that lack a place there is one way.
+        if !repair.known.is_empty() {
             let progress = (*placed, prefix.called, prefix.unknown.len());
             if !seen.insert((progress, prefix.state, open.clone())) {
                 continue;
             }
-            spent += open.len() as u64 + 1;
+            repair.spent += open.len() as u64 + 1;
             bytes += (open.len() + 2) * (size_of::<Prefix>() + size_of_val(&open[..]));
         }
         let of_the_log =
@@ -130,37 +116,77 @@ pub fn repair<K: Machine>(
         let nexts = open.iter().rev().chain(of_the_log);
         ways.extend(nexts.map(|next| (prefix.clone(), Some(*next))));
     }
-    (None, spent)
+    (None, repair.spent)
 }
 
-/// The shortest chain of unknown operations that may come next, after which this one fits; and the state behind it.
-fn explain<K: Machine>(
-    machine: &mut K,
-    steps: &[Step],
-    prefix: &Prefix,
-    operation: u32,
-) -> Option<(Vec<u32>, u32)> {
-    let may_come = |unknown: &&u32| steps[**unknown as usize].call < prefix.due;
-    let mut reached = vec![(Vec::new(), prefix.state)];
-    let mut at = 0;
-    while let Some((chain, state)) = reached.get(at).cloned()
-        && chain.len() < CHAIN_MAX
-    {
-        for unknown in prefix.unknown.iter().filter(may_come) {
-            if !chain.contains(unknown)
-                && let Some(next) = machine.step(state, *unknown, 0)
-                && reached.iter().all(|(_, known)| *known != next)
-            {
-                let longer = [&chain[..], &[*unknown]].concat();
-                if let Some(behind) = machine.step(next, operation, 0) {
-                    return Some((longer, behind));
+impl<K: Machine> Repair<'_, K> {
+    /// Opens the known operations that may come next, given the earliest return in the rest of the log's order.
+    fn admit(&self, earliest: u32, prefix: &mut Prefix) {
+        let step = |operation: &u32| self.steps[*operation as usize];
+        let returns = prefix.open.iter().map(|open| step(open).ret);
+        prefix.due = returns.fold(earliest, u32::min);
+        while let Some(next) = self.known.get(prefix.called)
+            && step(next).call < prefix.due
+        {
+            prefix.due = prefix.due.min(step(next).ret);
+            prefix.open.push(*next);
+            prefix.called += 1;
+        }
+    }
+
+    /// Whether an operation only reads, and what it saw is there.
+    fn reads(&mut self, prefix: &Prefix, operation: u32) -> bool {
+        self.machine.effect(operation) == Effect::Read
+            && (self.machine.step(prefix.state, operation, prefix.now)).is_some()
+    }
+
+    /// Adds an operation, behind unknown ones if it needs them. Whether it fits.
+    fn take(&mut self, prefix: &mut Prefix, operation: u32) -> bool {
+        let step = self.steps[operation as usize];
+        self.repaired.truncate(prefix.length);
+        if let Some(next) = self.machine.step(prefix.state, operation, prefix.now) {
+            prefix.state = next;
+        } else if let Some((chain, next)) = self.explain(prefix, operation) {
+            Rc::make_mut(&mut prefix.unknown).retain(|unknown| !chain.contains(unknown));
+            self.repaired.extend(chain);
+            prefix.state = next;
+        } else if step.ret != OPEN {
+            return false;
+        }
+        self.repaired.push(operation);
+        prefix.length = self.repaired.len();
+        prefix.placed += usize::from(!prefix.open.contains(&operation));
+        prefix.open.retain(|open| *open != operation);
+        prefix.now = prefix.now.max(step.call);
+        prefix.state = self.machine.settle(prefix.state, prefix.now);
+        true
+    }
+
+    /// The shortest chain of unknown operations that may come next, after which this one fits; and the state behind it.
+    fn explain(&mut self, prefix: &Prefix, operation: u32) -> Option<(Vec<u32>, u32)> {
+        let is_called = |unknown: &u32| self.steps[*unknown as usize].call < prefix.due;
+        let called = &prefix.unknown[..prefix.unknown.partition_point(is_called)];
+        let mut reached = BTreeSet::from([prefix.state]);
+        let mut chains = VecDeque::from([(Vec::new(), prefix.state)]);
+        while let Some((chain, state)) = chains.pop_front()
+            && chain.len() < CHAIN_MAX
+            && self.spent <= self.most
+        {
+            for unknown in called.iter().filter(|unknown| !chain.contains(*unknown)) {
+                self.spent += 1;
+                if let Some(next) = self.machine.step(state, *unknown, prefix.now)
+                    && reached.insert(next)
+                {
+                    let longer = [&chain[..], &[*unknown]].concat();
+                    if let Some(behind) = self.machine.step(next, operation, prefix.now) {
+                        return Some((longer, behind));
+                    }
+                    chains.push_back((longer, next));
                 }
-                reached.push((longer, next));
             }
         }
-        at += 1;
+        None
     }
-    None
 }
 
 #[cfg(test)]
@@ -237,5 +263,30 @@ mod tests {
             online.verdict(Budget::default()).verdict == Verdict::Linearizable
         };
         assert_eq!(["a", "aa"].map(is_linearizable), [true, false]);
+    }
+
+    #[test]
+    fn guesses_are_paid_for() {
+        // Each read shows the latest unknown write that none has shown, and all the others are tried first.
+        let mut online = Online::new();
+        let values = (0..200).map(|value: u64| (value, text(&value.to_string())));
+        for (process, value) in values.clone() {
+            online.invoke(process, &call(Action::Put(value)), 1);
+            online.unknown(process);
+        }
+        for (time, (_, value)) in (1..).zip(values.rev()) {
+            online.invoke(200, &call(Action::Get), time * 2);
+            let place = Some(Place::after(time));
+            online.ok(200, Return::Value(Some(value)), place, time * 2 + 1);
+        }
+        let methods = |steps| {
+            let budget = Budget {
+                steps,
+                ..Budget::default()
+            };
+            online.verdict(budget).methods
+        };
+        assert_eq!(methods(100_000), [1, 0, 0, 0, 0]);
+        assert_eq!(methods(10_000), [0, 1, 0, 0, 0], "zones take over");
     }
 }

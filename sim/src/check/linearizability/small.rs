@@ -135,6 +135,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
     }
     points.sort_unstable();
     let mut state = ABSENT;
+    let mut piece = None;
     let mut gone = vec![false; operations.len()];
     for (_, at) in points {
         let (operation, draw) = &mut operations[at];
@@ -146,6 +147,9 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
         };
         let wrong = draw.wrong || !honest;
         let unknown = draw.unknown && !matches!(operation.what, What::Read(_) | What::Differs(_));
+        if let What::Append(tail) = operation.what {
+            piece = Some(tail);
+        }
         if unknown {
             operation.ret = NEVER;
             if draw.other % 2 == 0 {
@@ -153,7 +157,14 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
             }
         }
         match &mut operation.what {
-            What::Read(value) => *value = if wrong { any } else { state },
+            What::Read(value) => {
+                *value = match piece {
+                    _ if !wrong => state,
+                    // As if the last append were done once more.
+                    Some(piece) if draw.other % 4 == 0 => joined(&mut values, state, piece),
+                    _ => any,
+                };
+            }
             What::Differs(value) => gone[at] = *value == state && !wrong,
             What::Write(value) => state = *value,
             What::Append(tail) => state = joined(&mut values, state, *tail),

@@ -294,18 +294,18 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
             .map(|at| Place::new(at as u64 / 2, (at % 2) as u16))
     };
     if truth {
-        let (order, _) = log_order(steps, &place_of);
+        let order = log_order(steps, &place_of);
         prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
     }
     let drawn_place = |id: u32| Some(Place::new(drawn[id as usize].point.into(), 0));
-    if replay(&mut machine, steps, &log_order(steps, &drawn_place).0).is_ok() {
+    if replay(&mut machine, steps, &log_order(steps, &drawn_place)).is_ok() {
         prop_assert!(truth, "a witness where there is none");
         seen.witness += 1;
     }
 
     // Known operations that have lost their right places find others, where no unknown one has to be guessed.
     if truth && steps.iter().all(|step| step.ret != OPEN) {
-        let (some, _) = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
+        let some = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
         let (repaired, _) = repair(&mut machine, steps, &some, Budget::default());
         let replayed = repaired.map(|order| replay(&mut machine, steps, &order));
         prop_assert_eq!(replayed, Some(Ok(())));
@@ -334,6 +334,9 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     let some = |id| drawn_place(id).filter(|_| id % 3 != 1);
     let is_known = |id| (operations.iter()).any(|one| one.id == id && one.ret != NEVER);
     let known = |id| drawn_place(id).filter(|_| is_known(id));
+    let right = |id| place_of(id).filter(|_| is_known(id));
+    let log = judge(&partition, Some(&right), Budget::default()).log;
+    prop_assert_eq!(log, None, "the right log is blamed");
     let wrong: [Places<'_>; 3] = [&drawn_place, &some, &known];
     for places in wrong.map(Some).into_iter().chain([None]) {
         prop_assert_eq!(
@@ -397,6 +400,12 @@ fn from_elsewhere(
         Zones::Inapplicable => {}
     }
     prop_assert!(!truth || refuted(&partition).is_none(), "from elsewhere");
+    let by_return = |id| {
+        let ret = operations.iter().find(|one| one.id == id)?.ret;
+        (ret != NEVER).then(|| Place::new(ret, 0))
+    };
+    let answer = judge(&partition, Some(&by_return), Budget::default()).answer;
+    prop_assert_eq!(answer == Answer::Linearizable, truth, "from elsewhere");
     Ok(())
 }
 

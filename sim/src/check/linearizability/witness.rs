@@ -73,11 +73,14 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
         }
         if latest.is_none_or(|earlier| steps[earlier as usize].call < step.call) {
             latest = Some(operation);
+            state = machine.settle(state, step.call);
         }
         let is_again = std::mem::replace(&mut is_placed[operation as usize], true);
         assert!(!is_again, "an order has each operation once");
-        state = machine
-            .step(state, operation, 0)
+        let now = latest.map_or(0, |latest| steps[latest as usize].call);
+        // An unknown swap that finds another value at its place does nothing.
+        let unchanged = (step.ret == OPEN).then_some(state);
+        state = (machine.step(state, operation, now).or(unchanged))
             .ok_or(Refuted::Reply { operation })?;
     }
     let is_missing = |at: &u32| steps[*at as usize].ret != OPEN && !is_placed[*at as usize];
@@ -86,25 +89,19 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
 }
 
 /// The log's order: the operations that have a place, by it; at the same place reads behind what they follow, and
-/// among themselves by their calls. And whether it has all of known outcome.
-pub fn log_order(steps: &[Step], places: Places<'_>) -> (Vec<u32>, bool) {
-    let (mut placed, mut is_whole) = (Vec::with_capacity(steps.len()), true);
+/// among themselves by their calls.
+pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
+    let mut placed = Vec::with_capacity(steps.len());
     for (operation, step) in (0u32..).zip(steps) {
-        match places(step.id) {
-            Some(place) => placed.push((
-                place,
-                matches!(step.what, What::Read(_) | What::Differs(_)),
-                operation,
-            )),
-            None => is_whole &= step.ret == OPEN,
-        }
+        let only_reads = matches!(step.what, What::Read(_) | What::Differs(_));
+        placed.extend(places(step.id).map(|place| (place, only_reads, operation)));
     }
     if !placed.is_sorted() {
         // Steps are in the order of their calls, which decides among equals.
         placed.sort();
     }
     let order = placed.into_iter().map(|(_, _, operation)| operation);
-    (order.collect(), is_whole)
+    order.collect()
 }
 
 #[cfg(test)]
@@ -113,6 +110,7 @@ mod tests {
     use crate::check::linearizability::check::{Verdict, check};
     use crate::check::linearizability::generate::{Shape, generate};
     use crate::history::input::{Format, Model, read};
+    use crate::history::recorded::Asked;
 
     #[test]
     fn an_order_that_a_search_finds_does_not_excuse_the_log() {
@@ -136,6 +134,46 @@ mod tests {
         assert_eq!(report.verdict, Verdict::Linearizable);
         assert_eq!(report.methods[..2], [0, 0], "only a search can say so");
         assert!(report.log.is_some());
+    }
+
+    #[test]
+    fn a_right_log_is_not_blamed_for_what_unknown_operations_did() {
+        let last = |value| {
+            format!(
+                r#"{{"process":9,"type":"invoke","f":"read","key":"x","value":null,"time":8}}
+            {{"process":9,"type":"ok","f":"read","key":"x","value":{value},"time":9,"slot":2}}"#
+            )
+        };
+        let not_right_before_the_read = r#"
+            {"process":0,"type":"invoke","f":"append","key":"x","value":"a","time":1}
+            {"process":1,"type":"invoke","f":"append","key":"x","value":"b","time":2}
+            {"process":1,"type":"ok","f":"append","key":"x","value":"b","time":3,"slot":2}"#;
+        let mismatch = r#"
+            {"process":0,"type":"invoke","f":"cas","key":"x","value":["a","b"],"time":1}
+            {"process":0,"type":"info","f":"cas","key":"x","value":["a","b"],"time":2,"slot":1}"#;
+        for (before, value) in [(not_right_before_the_read, r#""ab""#), (mismatch, "null")] {
+            let lines = format!("{}\n{}", before.trim(), last(value));
+            let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue);
+            let report = check(&history.expect("a history"), Budget::default());
+            assert_eq!((report.verdict, report.log), (Verdict::Linearizable, None));
+        }
+    }
+
+    #[test]
+    fn reads_need_no_place_where_writes_have_one() {
+        let mut history = generate(Shape {
+            values: Some(20),
+            places: true,
+            ..Shape::new(2000, 80)
+        });
+        for operation in &mut history.operations {
+            operation.place = operation.place.filter(|_| operation.asked != Asked::Read);
+        }
+        let budget = Budget {
+            steps: 400_000,
+            ..Budget::default()
+        };
+        assert_eq!(check(&history, budget).methods, [1, 0, 0, 0, 0]);
     }
 
     #[test]
