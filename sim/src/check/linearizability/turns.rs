@@ -6,7 +6,8 @@
 //! the other's. So on the line all of it overlaps, and the machine keeps an operation back until the
 //! one before it has taken effect.
 //!
-//! Left out is what a process does to several keys at one time: keys are checked apart.
+//! Left out is what a process does at one time to things that are checked apart: keys, the values of a set that
+//! is never read as a whole, registers that no transaction connects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
