@@ -36,7 +36,7 @@ pub struct Auditor {
 #[derive(Clone)]
 struct Read {
     key: Text,
-    value: Option<Text>,
+    result: Return,
     place: Option<Place>,
 }
 
@@ -60,24 +60,23 @@ impl Auditor {
         let Outcome::Ok { result, place } = outcome else {
             return;
         };
-        let value = match result {
-            Return::Value(value) | Return::Mismatch(value) => value.clone(),
-            Return::Done => None,
-        };
         assert!(
             self.reads.iter().all(|read| read.key != key),
             "an audit reads each key once"
         );
         self.reads.push(Read {
             key,
-            value,
+            result: result.clone(),
             place: place.map(|(slot, index)| Place::new(slot, index)),
         });
     }
 
     fn judge_reads(&self) -> Closing {
         let mut closing = Closing::Passed;
-        for Read { key, value, place } in &self.reads {
+        for Read { key, result, place } in &self.reads {
+            let Return::Value(value) = result else {
+                return broken(key, Some("a read is answered as if it were a write"));
+            };
             match self
                 .before
                 .borrow_mut()
@@ -127,5 +126,37 @@ impl Judge for Auditor {
             Some(violation) => Closing::Failed(violation.clone()),
             None => self.judge_reads(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::check::jury::Jury;
+    use crate::check::linearizability::online::Online;
+    use crate::check::suite::{Checks, SuiteConfig};
+
+    #[test]
+    fn an_answer_without_a_value_is_no_read_of_an_absent_key() {
+        let passes = |result| {
+            let suite = Suite::new(SuiteConfig {
+                replicas: 3,
+                reader: None,
+                checks: Checks::All,
+                jury: Jury::default(),
+            });
+            let mut auditor = Auditor::new(suite, Aftermath::of(&Online::new()));
+            auditor.open.push((1, Text::from(&b"k"[..])));
+            auditor.returned(
+                1,
+                &Outcome::Ok {
+                    result,
+                    place: None,
+                },
+            );
+            auditor.judge_reads() == Closing::Passed
+        };
+        let answers = [Return::Value(None), Return::Done, Return::Mismatch(None)];
+        assert_eq!(answers.map(passes), [true, false, false]);
     }
 }
