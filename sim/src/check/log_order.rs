@@ -5,7 +5,7 @@
 //! Places are what replies say. A subject that names none is not judged. An operation that is given
 //! up is judged when its answer comes late.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::check::checker::Checker;
 use crate::check::ghost::Ghost;
@@ -30,6 +30,8 @@ pub struct LogOrder {
     puts: BTreeMap<u32, u64>,
     /// By a value's hash: where it was put, and the lowest place that an answer with it named.
     shown: BTreeMap<u64, Shown>,
+    /// The last bytes of all that was appended. A value that ends so may have been made of pieces.
+    endings: BTreeSet<Option<u8>>,
     checked: u64,
 }
 
@@ -37,6 +39,7 @@ pub struct LogOrder {
 struct Shown {
     /// How often somebody wanted to write it; only scripts do that more than once.
     writes: u32,
+    ending: Option<u8>,
     put: Option<Place>,
     read: Option<Place>,
 }
@@ -52,6 +55,7 @@ impl Checker for LogOrder {
             open: BTreeMap::new(),
             puts: BTreeMap::new(),
             shown: BTreeMap::new(),
+            endings: BTreeSet::new(),
             checked: 0,
         }
     }
@@ -60,11 +64,15 @@ impl Checker for LogOrder {
         match *signal {
             Signal::Invoked(process, call) => {
                 if let Action::Put(value) | Action::Cas { new: value, .. } = &call.action {
-                    let value = value_hash(value);
-                    self.shown.entry(value).or_default().writes += 1;
+                    let (ending, value) = (value.last().copied(), value_hash(value));
+                    let shown = self.shown.entry(value).or_default();
+                    (shown.writes, shown.ending) = (shown.writes + 1, ending);
                     if let Action::Put(_) = call.action {
                         self.puts.insert(process, value);
                     }
+                }
+                if let Action::Append(tail) = &call.action {
+                    self.endings.insert(tail.last().copied());
                 }
                 if let Some(highest) = self.highest {
                     self.open.insert(process, highest);
@@ -108,8 +116,9 @@ impl LogOrder {
             (Some(one), Some(other)) => Some(one.min(other)),
             (one, other) => one.or(other),
         };
+        let is_unique = || shown.writes == 1 && !self.endings.contains(&shown.ending);
         match (shown.put, shown.read) {
-            (Some(put), Some(read)) if put > read && shown.writes == 1 => Err(format!(
+            (Some(put), Some(read)) if put > read && is_unique() => Err(format!(
                 "an answer names {}, and shows what was put at {}",
                 name(read),
                 name(put)
@@ -232,9 +241,10 @@ mod tests {
             key: Arc::from(*b"k"),
             action,
         };
-        let after = |read: Place, put_first: bool| {
+        let after = |read: Place, put_first: bool, tail: &[u8]| {
             let mut order = LogOrder::new(3);
             let mut hear = |signal: Signal<'_>| order.hear(&ghost, &signal);
+            hear(Signal::Invoked(3, &call(Action::Append(tail.into())))).unwrap();
             hear(Signal::Invoked(1, &call(Action::Put(value.clone())))).unwrap();
             hear(Signal::Invoked(2, &call(Action::Get))).unwrap();
             let put = Outcome::Ok {
@@ -251,10 +261,11 @@ mod tests {
             hear(other)
         };
         for put_first in [true, false] {
-            after((4, READ), put_first).unwrap();
-            after((4, 2), put_first).unwrap();
+            after((4, READ), put_first, b"p3.1;").unwrap();
+            after((4, 2), put_first, b"p3.1;").unwrap();
+            after((3, READ), put_first, b"p1.1").expect("the append explains it");
             assert_eq!(
-                after((3, READ), put_first).unwrap_err(),
+                after((3, READ), put_first, b"p3.1;").unwrap_err(),
                 "an answer names a read of slot 3, and shows what was put at 4.1"
             );
         }
