@@ -5,6 +5,7 @@
 //! `histories` for recorded histories, each in a child process of its own, so that the memory of one
 //! does not hide another's.
 
+use std::path::Path;
 use std::process::Command;
 
 use synod_reports::figure::Figure;
@@ -15,7 +16,7 @@ use synod_sim::sweep::pool::Place;
 use synod_sim::sweep::settings::Settings;
 use synod_sim::sweep::shelf;
 
-use crate::guided;
+use crate::{guided, subjects};
 
 mod commands;
 mod goals;
@@ -33,6 +34,9 @@ pub struct Arguments {
     /// Less of everything, in about half a minute: the table's shape, and rough figures
     #[arg(long)]
     quick: bool,
+    /// The adapters of other engines instead, each in its own package's release build: the first time takes minutes
+    #[arg(long)]
+    subjects: bool,
     /// What goes to standard output
     #[arg(long, value_enum, default_value_t)]
     format: show::Format,
@@ -56,11 +60,11 @@ pub struct Arguments {
 ///
 /// # Errors
 /// When a measurement fails. A missed floor is no error: it is said in the table.
-pub fn run(arguments: &Arguments) -> Result<(), String> {
+pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.rehearse {
         return measured(arguments, 1, &work::REHEARSAL).map(drop);
     }
-    if !guided::built_this()? {
+    if !arguments.subjects && !guided::built_this()? {
         return in_guided();
     }
     let times = arguments
@@ -72,7 +76,14 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     } else {
         work::WHOLE
     };
-    let (figures, notes) = measured(arguments, times, &size)?;
+    let (figures, notes) = if arguments.subjects {
+        (
+            of_subjects(root, times, &size, &arguments.only)?,
+            Vec::new(),
+        )
+    } else {
+        measured(arguments, times, &size)?
+    };
     show::print(
         &figures,
         &notes,
@@ -102,6 +113,29 @@ fn in_guided() -> Result<(), String> {
     } else {
         Err(format!("the measurement: {status}"))
     }
+}
+
+/// How many seeds of the mix each adapter makes in a CPU minute, with one worker.
+fn of_subjects(
+    root: &Path,
+    times: u64,
+    size: &work::Size,
+    only: &str,
+) -> Result<Vec<Figure>, String> {
+    let seeds = format!("{}..{}", size.mix.start, size.mix.end);
+    let figure = |(name, options): &(&str, &[&str])| {
+        let options = [options, &["--jobs", "1"][..]].concat();
+        let speed = |_| {
+            let summary = subjects::swept(root, name, &seeds, &options)?;
+            Ok(summary.seeds_per_cpu_minute().unwrap_or(0.0))
+        };
+        let speeds = (0..times).map(speed).collect::<Result<Vec<_>, String>>()?;
+        Ok(Figure::new(name, "seeds per CPU minute", &speeds))
+    };
+    let wanted = work::SUBJECTS
+        .iter()
+        .filter(|(name, _)| name.contains(only));
+    wanted.map(figure).collect()
 }
 
 fn measured(

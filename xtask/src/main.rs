@@ -97,7 +97,7 @@ fn main() -> ExitCode {
         .and_then(|()| match chore {
             Chore::Ci { without_tests } => ci::run(without_tests),
             Chore::Tidy => tidy::run(),
-            Chore::Bench(arguments) => bench::run(&arguments),
+            Chore::Bench(arguments) => bench::run(&root(), &arguments),
             Chore::Dist => guided::build().map(|folder| println!("{}", folder.display())),
             Chore::Pending { only, write } => bench::pending::run(&only, write.as_deref()),
             Chore::Alone => alone::run(),

@@ -1,6 +1,7 @@
 //! `subjects`: the adapters of released engines are built and swept, and a table says what came of each and
 //! how fast it was. Or the reproducers that they keep are replayed, and it says which still fail as they did.
 
+use std::ffi::OsStr;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -71,7 +72,10 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     }
     let rows = chosen
         .iter()
-        .map(|name| Ok(row(name, &swept(root, name, arguments)?)))
+        .map(|name| {
+            let summary = swept(root, name, &arguments.seeds, &arguments.options)?;
+            Ok(row(name, &summary))
+        })
         .collect::<Result<Vec<_>, String>>()?;
     let heading = ["subject", "seeds", "CPU", "a CPU minute", "result"];
     print!("{}", table::plain(&heading, &rows));
@@ -158,13 +162,22 @@ fn replayed(root: &Path, name: &str, options: &[String]) -> Result<Vec<Vec<Strin
     kept(root, name)?.into_iter().map(row).collect()
 }
 
-fn swept(root: &Path, name: &str, arguments: &Arguments) -> Result<Summary, String> {
+/// Sweeps these seeds of the mix with a package's command, built first if it has to be.
+///
+/// # Errors
+/// When the sweep does not come to an end.
+pub fn swept(
+    root: &Path,
+    name: &str,
+    seeds: &str,
+    options: &[impl AsRef<OsStr>],
+) -> Result<Summary, String> {
     let package = root.join(PLACE).join(name);
-    eprintln!("{name}: building, then {} of the mix", arguments.seeds);
+    eprintln!("{name}: building, then {seeds} of the mix");
     let status = command(root, name)
         .args(["sweep", "--shrink", "0"])
-        .args(["--seeds", &arguments.seeds])
-        .args(&arguments.options)
+        .args(["--seeds", seeds])
+        .args(options)
         .stdout(Stdio::null())
         .status()
         .map_err(|error| format!("cargo: {error}"))?;

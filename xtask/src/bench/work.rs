@@ -16,6 +16,14 @@ use synod_sim::time::Span;
 /// What five replicas go through; its run is the one that is copied, too.
 const FIVE_REPLICAS: &str = include_str!("five-replicas.toml");
 
+/// The adapters of other engines, and the options of their sweeps. With snapshots most runs of omnipaxos end early, by a
+/// bug that it has.
+pub const SUBJECTS: [(&str, &[&str]); 3] = [
+    ("omnipaxos", &["--set", "subject.snapshots=off"]),
+    ("openraft", &[]),
+    ("raft", &[]),
+];
+
 /// How much of everything.
 pub struct Size {
     /// Messages of the hosts that ping each other.
