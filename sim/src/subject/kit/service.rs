@@ -81,8 +81,9 @@ pub trait ReplicatedLog: Sized + 'static {
     /// the last one leaves in this one.
     fn on_connected(&mut self, _peer: Node) {}
 
-    /// An operator wants this replica to lead.
-    fn on_campaign(&mut self) {}
+    /// An operator wants this replica to lead. That counts as a fault that took effect when the step has any output:
+    /// an engine that will try later says so in a [note](Host::note).
+    fn on_campaign(&mut self, _: &mut Host) {}
 
     /// An operator wants these replicas to vote, and the others to learn: see [`voters`]. It is dropped where
     /// that cannot be done now.
@@ -343,7 +344,7 @@ impl<L: ReplicatedLog> Process for Service<L> {
                 }
             }
             (Input::Connected { peer, .. }, Some(log)) => log.on_connected(peer),
-            (Input::Campaign, Some(log)) => log.on_campaign(),
+            (Input::Campaign, Some(log)) => log.on_campaign(&mut self.host),
             (Input::Deadline, Some(log)) if now.mono >= self.next_tick => {
                 log.tick(&mut self.host);
                 if let Some(voters) = self.start.voters(now.mono) {

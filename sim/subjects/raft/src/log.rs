@@ -165,8 +165,11 @@ impl ReplicatedLog for Raft {
         }
     }
 
-    fn on_campaign(&mut self) {
+    fn on_campaign(&mut self, host: &mut Host) {
         self.would_lead = true;
+        if self.raft.raft.leader_id == 0 {
+            host.note("it will ask the next leader to hand over".to_owned());
+        }
     }
 
     /// One difference is a simple change; more go through a joint configuration, which raft leaves by itself.
