@@ -43,7 +43,7 @@ pub struct Judged {
     /// Why the log's order is no linearization, where no operation without a place can be the reason. That is
     /// a finding of its own.
     pub log: Option<Refuted>,
-    /// How many steps the searches took.
+    /// How many steps repair and the searches took.
     pub steps: u64,
     /// Whether what zones found was found by a search over those values as well.
     pub certified: bool,
@@ -98,15 +98,16 @@ fn by_the_log(
     }
     // Machines are cheap to make and large to keep.
     let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
-    let by = match replay(&mut machine, steps, &order) {
-        Ok(()) => return (Ok(()), 0),
-        Err(refuted @ Refuted::RealTime { .. }) => return (Err(Some(refuted)), 0),
-        Err(Refuted::Reply { operation } | Refuted::Missing { operation }) => operation,
+    // What has no place may explain a reply, also in ways that repair does not try; a read only by its turn.
+    let may_explain = |step: &Step, reply: u32| {
+        step.call < steps[reply as usize].ret
+            && places(step.id).is_none()
+            && !(step.only_reads() && partition.turns.is_empty())
     };
-    // What has no place may explain it, also in ways that repair does not try.
-    let may_explain = |step: &Step| step.call < steps[by as usize].ret && places(step.id).is_none();
-    if !steps.iter().any(may_explain) {
-        return (Err(Some(Refuted::Reply { operation: by })), 0);
+    match replay(&mut machine, steps, &order) {
+        Err(Refuted::Missing { .. }) => {}
+        Err(Refuted::Reply { operation }) if steps.iter().any(|it| may_explain(it, operation)) => {}
+        certain => return (certain.map_err(Some), 0),
     }
     let (repaired, spent) = repair(&mut machine, steps, &order, budget);
     let is_witness = repaired.is_some_and(|order| replay(&mut machine, steps, &order).is_ok());

@@ -27,6 +27,14 @@ pub struct Step {
     pub id: u32,
 }
 
+impl Step {
+    /// Whether it changes nothing.
+    #[must_use]
+    pub const fn only_reads(&self) -> bool {
+        matches!(self.what, What::Read(_) | What::Differs(_))
+    }
+}
+
 /// What a partition is made of: an operation with its times and its values in the numbers of a
 /// [`Values`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -20,6 +20,9 @@ use crate::history::spec::Effect;
 /// Longer chains are left to the search.
 const CHAIN_MAX: usize = 4;
 
+/// So many operations that are only compared count as one step.
+const COMPARED: u64 = 16;
+
 /// The beginning of an order.
 #[derive(Clone, Default)]
 struct Prefix {
@@ -46,9 +49,10 @@ struct Repair<'a, K> {
     known: Vec<u32>,
     /// The operations of the prefix that is being tried.
     repaired: Vec<u32>,
-    /// The steps that guesses have taken, and how many they may.
+    /// The steps and the bytes that guesses have taken.
     spent: u64,
-    most: u64,
+    bytes: usize,
+    budget: Budget,
 }
 
 /// An order that may be a witness, made of the log's order, and the steps that were spent on guesses. None when an
@@ -80,14 +84,14 @@ pub fn repair<K: Machine>(
         known,
         repaired: Vec::with_capacity(steps.len()),
         spent: 0,
-        most: budget.steps / 4,
+        bytes: 0,
+        budget,
     };
     // Each with the operation that is to follow it. The last is tried first.
     let mut ways = vec![(empty, None)];
-    let (mut seen, mut bytes) = (BTreeSet::new(), 0);
+    let mut seen = BTreeSet::new();
     while let Some((mut prefix, next)) = ways.pop()
-        && repair.spent <= repair.most
-        && bytes <= budget.bytes / 4
+        && repair.is_in_budget()
     {
         if next.is_some_and(|next| !repair.take(&mut prefix, next)) {
             continue;
@@ -99,6 +103,7 @@ pub fn repair<K: Machine>(
         }
         // What only reads, and fits, takes nothing away from the others.
         if let Some(&read) = open.iter().find(|open| repair.reads(&prefix, **open)) {
+            repair.spent += open.len() as u64;
             ways.push((prefix, Some(read)));
             continue;
         }
@@ -109,7 +114,7 @@ pub fn repair<K: Machine>(
                 continue;
             }
             repair.spent += open.len() as u64 + 1;
-            bytes += (open.len() + 2) * (size_of::<Prefix>() + size_of_val(&open[..]));
+            repair.bytes += (open.len() + 2) * (size_of::<Prefix>() + size_of_val(&open[..]));
         }
         let of_the_log =
             (order.get(*placed)).filter(|next| steps[**next as usize].call < prefix.due);
@@ -120,6 +125,11 @@ pub fn repair<K: Machine>(
 }
 
 impl<K: Machine> Repair<'_, K> {
+    fn is_in_budget(&self) -> bool {
+        self.spent <= self.budget.steps / 4
+            && self.bytes + self.machine.bytes() <= self.budget.bytes / 4
+    }
+
     /// Opens the known operations that may come next, given the earliest return in the rest of the log's order.
     fn admit(&self, earliest: u32, prefix: &mut Prefix) {
         let step = |operation: &u32| self.steps[*operation as usize];
@@ -147,6 +157,10 @@ impl<K: Machine> Repair<'_, K> {
         if let Some(next) = self.machine.step(prefix.state, operation, prefix.now) {
             prefix.state = next;
         } else if let Some((chain, next)) = self.explain(prefix, operation) {
+            // Other ways may keep the list as it is.
+            let is_copied = Rc::strong_count(&prefix.unknown) > 1;
+            self.bytes += usize::from(is_copied) * size_of_val(&prefix.unknown[..]);
+            self.spent += prefix.unknown.len() as u64 / COMPARED;
             Rc::make_mut(&mut prefix.unknown).retain(|unknown| !chain.contains(unknown));
             self.repaired.extend(chain);
             prefix.state = next;
@@ -170,7 +184,7 @@ impl<K: Machine> Repair<'_, K> {
         let mut chains = VecDeque::from([(Vec::new(), prefix.state)]);
         while let Some((chain, state)) = chains.pop_front()
             && chain.len() < CHAIN_MAX
-            && self.spent <= self.most
+            && self.is_in_budget()
         {
             for unknown in called.iter().filter(|unknown| !chain.contains(*unknown)) {
                 self.spent += 1;
@@ -279,14 +293,12 @@ mod tests {
             let place = Some(Place::after(time));
             online.ok(200, Return::Value(Some(value)), place, time * 2 + 1);
         }
-        let methods = |steps| {
-            let budget = Budget {
-                steps,
-                ..Budget::default()
-            };
-            online.verdict(budget).methods
-        };
-        assert_eq!(methods(100_000), [1, 0, 0, 0, 0]);
-        assert_eq!(methods(10_000), [0, 1, 0, 0, 0], "zones take over");
+        // While it is open, each way keeps its own list of them.
+        online.invoke(201, &call(Action::Delete), 1);
+        online.ok(201, Return::Done, None, 1000);
+        let methods = |steps, bytes| online.verdict(Budget { steps, bytes }).methods;
+        assert_eq!(methods(100_000, 1 << 20), [1, 0, 0, 0, 0]);
+        assert_eq!(methods(10_000, 1 << 20)[0], 0);
+        assert_eq!(methods(100_000, 1 << 18)[0], 0);
     }
 }

@@ -2,12 +2,11 @@
 //!
 //! An order is a witness if it holds every operation of known outcome, if each step has its outcome
 //! in the state that the steps before it left, and if no operation stands behind one that was
-//! called only after it had returned. That takes one pass; the log's own order takes a sort as
+//! called only after it had returned. That takes linear time; the log's own order takes a sort as
 //! well. A failure says nothing about the history, only about the order.
 
 use crate::check::linearizability::machine::Machine;
 use crate::check::linearizability::partition::{OPEN, Places, Step};
-use crate::history::recorded::What;
 
 /// Why an order is no witness.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -53,31 +52,20 @@ impl Refuted {
 /// Replays an order.
 ///
 /// # Errors
-/// The first thing that keeps it from being a witness.
+/// Where it breaks real time, or else the first thing that keeps it from being a witness.
 ///
 /// # Panics
 /// When it has an operation twice: that is no order, and the fault of whoever made it.
 pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
-    let mut state = machine.initial();
-    let mut latest: Option<u32> = None;
+    in_real_time(steps, order)?;
+    let (mut state, mut now) = (machine.initial(), 0);
     let mut is_placed = vec![false; steps.len()];
     for &operation in order {
         let step = &steps[operation as usize];
-        if let Some(earlier) = latest
-            && step.ret < steps[earlier as usize].call
-        {
-            return Err(Refuted::RealTime {
-                earlier,
-                later: operation,
-            });
-        }
-        if latest.is_none_or(|earlier| steps[earlier as usize].call < step.call) {
-            latest = Some(operation);
-            state = machine.settle(state, step.call);
-        }
         let is_again = std::mem::replace(&mut is_placed[operation as usize], true);
         assert!(!is_again, "an order has each operation once");
-        let now = latest.map_or(0, |latest| steps[latest as usize].call);
+        now = now.max(step.call);
+        state = machine.settle(state, now);
         // An unknown swap that finds another value at its place does nothing.
         let unchanged = (step.ret == OPEN).then_some(state);
         state = (machine.step(state, operation, now).or(unchanged))
@@ -88,13 +76,25 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
     missing.map_or(Ok(()), |operation| Err(Refuted::Missing { operation }))
 }
 
+/// No operation stands behind one that was called after it had returned.
+fn in_real_time(steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
+    let mut latest = (0, 0);
+    for &later in order {
+        let (step, (call, earlier)) = (&steps[later as usize], latest);
+        if step.ret < call {
+            return Err(Refuted::RealTime { earlier, later });
+        }
+        latest = latest.max((step.call, later));
+    }
+    Ok(())
+}
+
 /// The log's order: the operations that have a place, by it; at the same place reads behind what they follow, and
 /// among themselves by their calls.
 pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
     let mut placed = Vec::with_capacity(steps.len());
     for (operation, step) in (0u32..).zip(steps) {
-        let only_reads = matches!(step.what, What::Read(_) | What::Differs(_));
-        placed.extend(places(step.id).map(|place| (place, only_reads, operation)));
+        placed.extend(places(step.id).map(|place| (place, step.only_reads(), operation)));
     }
     if !placed.is_sorted() {
         // Steps are in the order of their calls, which decides among equals.
@@ -106,6 +106,7 @@ pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
 
 #[cfg(test)]
 mod tests {
+    use super::Refuted;
     use crate::check::linearizability::budget::Budget;
     use crate::check::linearizability::check::{Verdict, check};
     use crate::check::linearizability::generate::{Shape, generate};
@@ -160,6 +161,39 @@ mod tests {
     }
 
     #[test]
+    fn what_has_no_place_does_not_hide_what_is_certainly_wrong_with_the_log() {
+        // The log has the two writes the wrong way round.
+        let blamed = |first: &str, overlap: u32| {
+            let lines = format!(
+                r#"{first}
+                {{"process":1,"type":"invoke","f":"write","key":"x","value":"a","time":3}}
+                {{"process":2,"type":"invoke","f":"write","key":"x","value":"b","time":{}}}
+                {{"process":1,"type":"ok","f":"write","key":"x","value":"a","time":4,"slot":5}}
+                {{"process":2,"type":"ok","f":"write","key":"x","value":"b","time":6,"slot":4}}
+                {{"process":1,"type":"invoke","f":"read","key":"x","value":null,"time":7}}
+                {{"process":1,"type":"ok","f":"read","key":"x","value":"b","time":8,"slot":9}}"#,
+                5 - overlap
+            );
+            let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue);
+            let log = check(&history.expect("a history"), Budget::default()).log;
+            log.map(|log| log.refuted)
+        };
+        let unknown = r#"{"process":0,"type":"invoke","f":"write","key":"x","value":"u","time":0}
+            {"process":1,"type":"invoke","f":"read","key":"x","value":null,"time":1}
+            {"process":1,"type":"ok","f":"read","key":"x","value":"u","time":2,"slot":1}"#;
+        let unplaced = r#"{"process":1,"type":"invoke","f":"read","key":"x","value":null,"time":1}
+            {"process":1,"type":"ok","f":"read","key":"x","value":null,"time":2}"#;
+        let found = [blamed(unknown, 0), blamed(unplaced, 2)];
+        assert!(
+            matches!(
+                found,
+                [Some(Refuted::RealTime { .. }), Some(Refuted::Reply { .. })]
+            ),
+            "{found:?}"
+        );
+    }
+
+    #[test]
     fn reads_need_no_place_where_writes_have_one() {
         let mut history = generate(Shape {
             values: Some(20),
@@ -170,7 +204,7 @@ mod tests {
             operation.place = operation.place.filter(|_| operation.asked != Asked::Read);
         }
         let budget = Budget {
-            steps: 400_000,
+            steps: 1_000_000,
             ..Budget::default()
         };
         assert_eq!(check(&history, budget).methods, [1, 0, 0, 0, 0]);
