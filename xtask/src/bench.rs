@@ -59,7 +59,7 @@ pub struct Arguments {
 /// Measures and prints the table.
 ///
 /// # Errors
-/// When a measurement fails. A missed floor is no error: it is said in the table.
+/// When a measurement fails, or none is asked for. A missed floor is no error: it is said in the table.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.rehearse {
         return measured(arguments, 1, &work::REHEARSAL).map(drop);
@@ -84,6 +84,12 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     } else {
         measured(arguments, times, &size)?
     };
+    if figures.is_empty() {
+        let only = &arguments.only;
+        return Err(format!(
+            "no figure has `{only}` in its name: `--quick` without `--only` shows them all"
+        ));
+    }
     show::print(
         &figures,
         &notes,
