@@ -84,7 +84,7 @@ pub struct CheckHistoryArgs {
     /// Draw the history into this HTML file, and why it is not linearizable
     #[arg(long, value_name = "FILE")]
     pub picture: Option<PathBuf>,
-    /// Millions of steps that the searches may take, over all keys
+    /// Millions of steps that finding a verdict may take, over all keys
     #[arg(
         long,
         value_name = "N",
@@ -93,8 +93,7 @@ pub struct CheckHistoryArgs {
         env = "SYNOD_BUDGET",
     )]
     pub budget: u64,
-    /// Megabytes that the two searches may take together, beside the history; one that is alone may
-    /// take all
+    /// Megabytes that finding a verdict may take, beside the history
     #[arg(
         long,
         value_name = "N",
