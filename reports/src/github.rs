@@ -12,8 +12,7 @@ const MOST: usize = 10;
 /// if it has one there.
 #[must_use]
 pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) -> Vec<String> {
-    let is_new =
-        |failure: &&Failure| !is_among(&summary.known, &failure.fingerprint, &failure.scenario);
+    let is_new = |failure: &&Failure| !is_among(&summary.known, failure, &failure.scenario);
     let failures = summary.failures.iter().filter(is_new).map(|failure| {
         let file = file_of(&failure.scenario).map_or_else(String::new, |file| {
             format!("file={},line=1,", property(&file))

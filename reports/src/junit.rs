@@ -112,8 +112,7 @@ fn outcome<'a>(
             |failure: &'a Failure| Some((failure, *totals.failures.get(&failure.fingerprint)?));
         failures.iter().filter_map(its).collect()
     };
-    let is_known =
-        |(failure, _): &(&Failure, u64)| is_among(&summary.known, &failure.fingerprint, scenario);
+    let is_known = |(failure, _): &(&Failure, u64)| is_among(&summary.known, failure, scenario);
     let (known, failures): (Vec<_>, Vec<_>) = of(&summary.failures).into_iter().partition(is_known);
     let undecided = of(&summary.undecided);
     let element = match (failures.is_empty(), undecided.is_empty()) {

@@ -2,11 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::record::Verdict;
+use crate::summary::Failure;
+
 /// A known failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Known {
-    /// Which: as a summary names it. With scenarios, a check's name stands for all its failures there.
+    /// Which: as a summary names it. With scenarios, a check's name stands for all its failures there but those
+    /// of safety.
     pub fingerprint: String,
     /// Where: the names of scenarios. None: in all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -22,18 +26,28 @@ pub struct Known {
 
 /// Whether one of these is that failure, in that scenario.
 #[must_use]
-pub fn is_among(known: &[Known], fingerprint: &str, scenario: &str) -> bool {
-    known.iter().any(|known| known.is(fingerprint, scenario))
+pub fn is_among(known: &[Known], failure: &Failure, scenario: &str) -> bool {
+    known.iter().any(|known| known.is(failure, scenario))
+}
+
+/// Whether this ends in a hash, as a fingerprint does and a check's name does not.
+#[must_use]
+pub fn is_fingerprint(text: &str) -> bool {
+    let hash = text.rsplit('-').next().unwrap_or_default();
+    hash.len() == 8 && u32::from_str_radix(hash, 16).is_ok()
 }
 
 impl Known {
     /// Whether it is that failure, in that scenario.
     #[must_use]
-    pub fn is(&self, fingerprint: &str, scenario: &str) -> bool {
+    pub fn is(&self, failure: &Failure, scenario: &str) -> bool {
+        let fingerprint = failure.fingerprint.as_str();
         if self.scenarios.is_empty() {
             return self.fingerprint == fingerprint;
         }
+        // An audit finds stalls and lost writes under one name, and who knows of the first does not mean the second.
         let check = fingerprint.rsplit_once('-').map(|(check, _)| check);
+        let check = check.filter(|_| failure.class != Verdict::Safety.name());
         self.scenarios.iter().any(|own| own == scenario)
             && [Some(fingerprint), check].contains(&Some(&self.fingerprint))
     }
@@ -57,7 +71,14 @@ impl Known {
             [] => String::new(),
             some => format!(" in {}", some.join(", ")),
         };
-        format!("known until {until}, {came} and does not count: {fingerprint}{place}: {reason}")
+        let but = if is_fingerprint(fingerprint) {
+            ""
+        } else {
+            ", but for failures of safety"
+        };
+        format!(
+            "known until {until}, {came} and does not count: {fingerprint}{place}{but}: {reason}"
+        )
     }
 }
 
@@ -65,18 +86,42 @@ impl Known {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_whole_check_is_known_in_the_scenarios_that_are_named_and_never_in_all() {
-        let known = |scenarios: &[&str]| Known {
-            fingerprint: "recovery-time".to_owned(),
+    fn known(fingerprint: &str, scenarios: &[&str]) -> Known {
+        Known {
+            fingerprint: fingerprint.to_owned(),
             scenarios: scenarios.iter().map(ToString::to_string).collect(),
             reason: "#7".to_owned(),
             until: "2030-01-01".to_owned(),
             runs: 0,
-        };
-        assert!(known(&["slow"]).is("recovery-time-1b9c2d05", "slow"));
-        assert!(!known(&["slow"]).is("recovery-time-1b9c2d05", "weather"));
-        assert!(!known(&["slow"]).is("agreement-1b9c2d05", "slow"));
-        assert!(!known(&[]).is("recovery-time-1b9c2d05", "slow"));
+        }
+    }
+
+    fn failure(class: Verdict, check: &str) -> Failure {
+        Failure {
+            fingerprint: format!("{check}-1b9c2d05"),
+            class: class.name().to_owned(),
+            check: check.to_owned(),
+            message: String::new(),
+            scenario: "first".to_owned(),
+            seed: 0,
+            count: 1,
+            repro: None,
+        }
+    }
+
+    #[test]
+    fn a_whole_check_is_known_in_the_scenarios_that_are_named_and_never_in_all() {
+        let slow = failure(Verdict::Liveness, "recovery-time");
+        assert!(known("recovery-time", &["slow"]).is(&slow, "slow"));
+        assert!(!known("recovery-time", &["slow"]).is(&slow, "weather"));
+        assert!(!known("progress", &["slow"]).is(&slow, "slow"));
+        assert!(!known("recovery-time", &[]).is(&slow, "slow"));
+    }
+
+    #[test]
+    fn a_lost_write_is_known_by_its_fingerprint_alone() {
+        let lost = failure(Verdict::Safety, "last-quorum-audit");
+        assert!(!known("last-quorum-audit", &["slow"]).is(&lost, "slow"));
+        assert!(known(&lost.fingerprint, &["slow"]).is(&lost, "slow"));
     }
 }

@@ -258,23 +258,23 @@ impl Tally {
 
     fn add_failure(&mut self, line: &ResultLine) -> bool {
         let record = &line.record;
-        let (check, message) = said(record);
-        let fingerprint = fingerprint(check, message);
+        let new = failure_of(record);
         if let Some(known) = self.known.iter_mut().find(|known| {
-            known.is(&fingerprint, &record.scenario) && record.verdict != Verdict::Nondeterministic
+            known.is(&new, &record.scenario) && record.verdict != Verdict::Nondeterministic
         }) {
             known.runs += 1;
         }
         let failure = count_failure(&mut self.failures, record);
-        let is_known = |scenario| is_among(&self.known, &fingerprint, scenario);
+        let is_known = |scenario| is_among(&self.known, &new, scenario);
         let is_first =
             failure.count == 1 || is_known(&failure.scenario) && !is_known(&record.scenario);
         if is_first {
+            self.first_runs
+                .insert(new.fingerprint.clone(), line.clone());
             *failure = Failure {
                 count: failure.count,
-                ..failure_of(record)
+                ..new
             };
-            self.first_runs.insert(fingerprint, line.clone());
         }
         is_first
     }
@@ -302,7 +302,7 @@ impl Tally {
             let totals = entry(&mut scenarios, &failure.scenario);
             totals.failed += failure.count;
             *entry(&mut totals.failures, &failure.fingerprint) += failure.count;
-            let is_it = |known: &&mut Known| known.is(&failure.fingerprint, &failure.scenario);
+            let is_it = |known: &&mut Known| known.is(&failure, &failure.scenario);
             if let Some(known) = known.iter_mut().find(is_it) {
                 known.runs += failure.count;
             }

@@ -111,7 +111,7 @@ impl RunInfo {
     /// Whether this failure was known when the sweep began.
     #[must_use]
     pub fn is_known(&self, failure: &Failure) -> bool {
-        is_among(&self.known, &failure.fingerprint, &failure.scenario)
+        is_among(&self.known, failure, &failure.scenario)
     }
 
     /// The checks that were to judge and find nothing for that in the engine that is swept, each with what

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use serde::Deserialize;
-use synod_reports::known::Known;
+use synod_reports::known::{Known, is_fingerprint};
 
 use crate::sweep::calendar::date;
 
@@ -60,11 +60,10 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
         if reason.trim().is_empty() {
             return Err(format!("{fingerprint} has no reason"));
         }
-        let hash = fingerprint.rsplit('-').next().unwrap_or_default();
-        if scenarios.is_empty() && (hash.len() != 8 || u32::from_str_radix(hash, 16).is_err()) {
+        if scenarios.is_empty() && !is_fingerprint(&fingerprint) {
             return Err(format!(
                 "{fingerprint} is no fingerprint: write one as a summary has it, like agreement-1a2b3c4d, \
-                 or name the scenarios in which all failures of that check are known"
+                 or name the scenarios in which all failures of that check are known, but those of safety"
             ));
         }
         // Days that are written so are in the order of their text.

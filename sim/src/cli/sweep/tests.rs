@@ -125,7 +125,7 @@ fn a_known_failure_counts_apart_until_its_day() {
 fn what_is_kept_of_a_failure_is_of_the_first_run_that_counts() {
     let place = tempfile::tempdir().expect("a folder");
     let path = |name: &str| place.path().join(name).display().to_string();
-    let text = "[[known]]\nfingerprint = \"ghost\"\nscenarios = [\"smoke/healthy-3\"]\n\
+    let text = "[[known]]\nfingerprint = \"ghost-93cc58d2\"\nscenarios = [\"smoke/healthy-3\"]\n\
                 reason = \"#7\"\nuntil = \"2999-12-31\"\n";
     std::fs::write(path("known.toml"), text).expect("writes");
     let words = "synod -q --no-progress sweep --in-process smoke/healthy-3 smoke/healthy-5 \
