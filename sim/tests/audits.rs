@@ -1,9 +1,19 @@
 //! The story of an audit that fails is told to its end, fork and all.
 
+use synod_reports::record::Verdict;
 use synod_sim::check::jury::Jury;
+use synod_sim::glossary::names;
+use synod_sim::plan::draw::draw;
+use synod_sim::prelude::*;
+use synod_sim::run::{Checks, RunSpec, run_judged};
+use synod_sim::scenario::load::parse;
+use synod_sim::subject::process::ProbeLevel;
+use synod_sim::subject::synod::Synod;
 use synod_sim::sweep::job::{Report, execute};
 use synod_sim::sweep::settings::{Item, Judges, Keep, Settings, Target};
 use synod_sim::sweep::shelf;
+use synod_sim::verdict::court::Court;
+use synod_sim::world::clock::EPOCH;
 
 /// The first run of a scenario, from this seed on, that this check fails.
 #[track_caller]
@@ -114,4 +124,79 @@ fn what_the_leader_before_ended_before_it_left_is_not_lost() {
     };
     let report = first("storage/full-disk", 60, "fencing-audit", &settings);
     fork(&report, " saw the leader before leave");
+}
+
+/// The engine, but after a boot that is not the first nobody hears of the key `progress`, which an audit reads last.
+struct Deaf;
+
+struct DeafProcess {
+    inner: Box<dyn Process>,
+    is_deaf: bool,
+}
+
+impl Subject for Deaf {
+    fn name(&self) -> &'static str {
+        "deaf"
+    }
+
+    fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
+        Synod.format(setup, node)
+    }
+
+    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        let inner = Synod.make(setup, node);
+        let is_deaf = false;
+        Box::new(DeafProcess { inner, is_deaf })
+    }
+
+    fn dialect(&self) -> &'static dyn Dialect {
+        Synod.dialect()
+    }
+
+    fn reader(&self) -> Option<&'static dyn Reader> {
+        Synod.reader()
+    }
+}
+
+impl Process for DeafProcess {
+    fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
+        match input {
+            Input::Boot { .. } => self.is_deaf = now.wall > EPOCH + Span::from_millis(1).0,
+            Input::Request { bytes, .. }
+                if self.is_deaf && bytes.windows(8).any(|word| word == b"progress") =>
+            {
+                return;
+            }
+            _ => {}
+        }
+        self.inner.step(now, input, out);
+    }
+
+    fn deadline(&self) -> Option<u64> {
+        self.inner.deadline()
+    }
+
+    fn fork(&self) -> Option<Box<dyn Process>> {
+        None
+    }
+}
+
+#[test]
+fn a_read_that_an_audit_waits_for_in_vain_hides_no_wrong_answer_to_another() {
+    let text = "format = 1\ntitle = \"t\"\nwhy = \"w\"\ncluster.replicas = 1\ndisk.sync = \"30ms\"\nworkload.keys = 4";
+    let scenario = parse("x", text, &[], &names()).expect("it is a scenario");
+    let verdict = |seed, bug: Option<&str>| {
+        let spec = RunSpec {
+            bug: bug.map(str::to_owned),
+            probe: ProbeLevel::BugsOnly,
+            checks: Checks::Client,
+            jury: Jury::only(["last-quorum-audit"]),
+            ..RunSpec::new(draw(&scenario, seed))
+        };
+        let court = Court::new(1, Deaf.reader(), spec.checks, spec.jury.clone());
+        run_judged(&spec, &Deaf, court).record.verdict
+    };
+    assert_eq!(verdict(0, None), Verdict::Liveness);
+    let hasty = Some("leader-self-ack-before-fsync");
+    assert!((0..10).any(|seed| verdict(seed, hasty) == Verdict::Safety));
 }

@@ -94,17 +94,6 @@ impl<J: Judge> Run<J> {
                     message,
                 ));
             }
-            if let (Answered::TooFew(lacks), Owed::Answers) = (answered, owed) {
-                self.tell_of_quorum(&quorum, within);
-                let lacks = if lacks.is_empty() {
-                    "all of them are up, and none says what it lacks".to_owned()
-                } else {
-                    lacks.join(", ")
-                };
-                let message =
-                    format!("{alone} alone could not answer every read within {within}: {lacks}");
-                return Err(Failure::new(Verdict::Liveness, LAST_QUORUM_AUDIT, message));
-            }
             let closing = fork
                 .observer()
                 .violation()
@@ -127,6 +116,17 @@ impl<J: Judge> Run<J> {
                         Failure::new(Verdict::Inconclusive, LAST_QUORUM_AUDIT, message)
                     });
                 }
+            }
+            if let (Answered::TooFew(lacks), Owed::Answers) = (answered, owed) {
+                self.tell_of_quorum(&quorum, within);
+                let lacks = if lacks.is_empty() {
+                    "all of them are up, and none says what it lacks".to_owned()
+                } else {
+                    lacks.join(", ")
+                };
+                let message =
+                    format!("{alone} alone could not answer every read within {within}: {lacks}");
+                return Err(Failure::new(Verdict::Liveness, LAST_QUORUM_AUDIT, message));
             }
         }
         Ok(())
