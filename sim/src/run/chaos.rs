@@ -7,6 +7,7 @@ use super::course::{Run, Step};
 use crate::check::jury::LAST_QUORUM_AUDIT;
 use crate::check::roster::Violation;
 use crate::ids::Node;
+use crate::panics::caught;
 use crate::time::Span;
 use crate::trace::observer::Observer;
 use crate::verdict::undecided::Undecided;
@@ -65,27 +66,32 @@ impl<J: Judge> Run<J> {
         let auditor = self.world.observer().0.auditor(&sent);
         let mut recovered = self.world.without_power(&all, auditor);
         let power = "all lost their power";
-        self.in_fork(&mut recovered, (0, 0), power, World::come_back)?;
+        self.in_fork(&mut recovered, (0, 0), power, World::come_back)
+            .inspect_err(|_| self.tell_of_quorum(&all, within))?;
         for quorum in self.world.quorums() {
             let owed = self.world.owed(&quorum);
             if owed == Owed::Nothing {
                 continue;
             }
             self.audits += 1;
-            let (mut fork, before) = match recovered.left_alone(&quorum) {
-                Some(fork) => (fork, recovered.bug()),
-                None => {
-                    let auditor = self.world.observer().0.auditor(&sent);
-                    (self.world.after_power_loss(&quorum, auditor), (0, 0))
-                }
-            };
+            let copy = recovered.left_alone(&quorum);
+            let is_up = copy.is_some();
+            let before = if is_up { recovered.bug() } else { (0, 0) };
+            let mut fork = copy.unwrap_or_else(|| {
+                let auditor = self.world.observer().0.auditor(&sent);
+                self.world.without_power(&quorum, auditor)
+            });
             let alone = listed(&quorum);
             let left = nobody_but(&quorum);
             let answered = self.in_fork(&mut fork, before, &left, |fork| {
+                if !is_up {
+                    fork.come_back();
+                }
                 let answered = fork.read_everything(within);
                 fork.close_clients();
                 answered
-            })?;
+            });
+            let answered = answered.inspect_err(|_| self.tell_of_quorum(&quorum, within))?;
             if answered == Answered::OutOfEvents {
                 let message = format!("{alone} alone came to no end within a run's events");
                 return Err(Failure::new(
@@ -150,11 +156,18 @@ impl<J: Judge> Run<J> {
                 Some(recorders.clone()),
             )
         };
-        let recovered = self.world.after_power_loss(&all, listens());
-        let mut fork = recovered
-            .left_alone(quorum)
-            .unwrap_or_else(|| self.world.after_power_loss(quorum, listens()));
-        fork.read_everything(within);
+        let mut fork = self.world.without_power(&all, listens());
+        // A panic comes again, and the story ends with it.
+        let _ = caught(|| {
+            fork.come_back();
+            if let Some(copy) = fork.left_alone(quorum) {
+                fork = copy;
+            } else {
+                fork = self.world.without_power(quorum, listens());
+                fork.come_back();
+            }
+            fork.read_everything(within);
+        });
         self.world.observer_mut().1 = fork.observer_mut().1.take();
     }
 }

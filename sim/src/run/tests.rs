@@ -661,6 +661,37 @@ fn a_process_that_a_panic_has_torn_does_not_hide_that_panic() {
 }
 
 #[test]
+fn a_panic_in_an_audit_has_the_story_of_its_fork() {
+    static IN_A_BOOT: Broken = Broken {
+        after: Span::from_millis(1),
+        what: What::Tear { in_late_boot: true },
+    };
+    static IN_A_QUORUM: Broken = Broken {
+        after: Span(0),
+        what: What::Fork { is_copy: false },
+    };
+    let spec = RunSpec {
+        record: Recording::Story,
+        ..spec(testing::plan(3))
+    };
+    for (subject, fork) in [
+        (&IN_A_BOOT, "all lost their power"),
+        (&IN_A_QUORUM, "nobody but r1, r2 is left"),
+    ] {
+        let RunOutcome { record, tale, .. } = run_judged(&spec, subject, ());
+        let message = record.message.unwrap_or_default();
+        assert!(
+            message.starts_with(&format!("in a fork where {fork}: ")),
+            "{message}"
+        );
+        assert!(
+            tale.iter().any(|line| line.text.contains(fork)),
+            "{tale:#?}"
+        );
+    }
+}
+
+#[test]
 fn a_panic_at_the_very_end_is_one_of_the_run() {
     static DROPS: Broken = Broken {
         after: Span(0),

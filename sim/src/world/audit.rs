@@ -91,16 +91,16 @@ fn salt(events: u64, left: &[Node]) -> u64 {
 }
 
 impl<O: Observer> World<O> {
-    /// A world after a loss of all power, in which these replicas, and nobody else, have booted
-    /// from what their media hold now.
-    #[must_use]
+    /// As [`Self::without_power`], when they have booted.
+    #[cfg(test)]
     pub fn after_power_loss<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
         let mut world = self.without_power(nodes, auditor);
         world.come_back();
         world
     }
 
-    /// The same before anybody has booted.
+    /// A world after a loss of all power, in which these replicas, and nobody else, are about to boot
+    /// from what their media hold now.
     #[must_use]
     pub fn without_power<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
         let mut choices = self.stage.choices.branch(salt(self.events, nodes));
