@@ -94,6 +94,8 @@ pub struct RunSpec {
     pub jury: Jury,
     /// What to keep of what happened. Never changes the digest.
     pub record: Recording,
+    /// So many times the subject's own patience: 1, but for whoever asks whether it is merely slow.
+    pub patience: u64,
 }
 
 impl RunSpec {
@@ -108,6 +110,7 @@ impl RunSpec {
             checks: Checks::All,
             jury: Jury::default(),
             record: Recording::Nothing,
+            patience: 1,
         }
     }
 
@@ -122,12 +125,16 @@ impl RunSpec {
         }
     }
 
+    /// How many times as long as usual this subject may take.
+    fn patience_for(&self, subject: &dyn Subject) -> u64 {
+        self.patience
+            .saturating_mul(subject.patience().into())
+            .max(1)
+    }
+
     /// The plan as this subject is run by it: with its patience, and one of its quorums in the core.
     pub(crate) fn plan_for(&self, subject: &dyn Subject) -> Plan {
-        let mut plan = match subject.patience() {
-            0 | 1 => self.plan.clone(),
-            times => self.plan.patient(times.into()),
-        };
+        let mut plan = self.plan.patient(self.patience_for(subject));
         plan.heal_too(short_of(&subject.quorums(&self.setup()), &plan.heal.core));
         plan
     }
@@ -303,7 +310,10 @@ impl<J: Judge> Run<J> {
             world.aim_audits();
         }
         let shows = subject.tells_facts() == Facts::All && subject.shows_media();
-        Self::new(plan, shows, world, spec.jury.clone())
+        Self {
+            patience: spec.patience_for(subject),
+            ..Self::new(plan, shows, world, spec.jury.clone())
+        }
     }
 
     fn freeze(&mut self) {

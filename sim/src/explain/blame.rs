@@ -5,7 +5,7 @@ use serde::Serialize;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::count;
 
-use crate::check::jury::RECOVERY_TIME;
+use crate::check::jury::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
 use crate::check::suite::Checks;
 use crate::plan::Plan;
 use crate::run::{RunSpec, is_client_visible, run};
@@ -74,25 +74,34 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
     if again.record.digest != record.digest || again.record.check != record.check {
         return one(Who::Nondeterminism, "made once more, it came out otherwise");
     }
+    let mut why = Vec::new();
     if record.verdict == Verdict::Liveness {
         let patient = run(&RunSpec {
-            plan: spec.plan.patient(PATIENCE),
+            patience: PATIENCE,
             ..spec.clone()
         });
-        if !patient.record.verdict.is_failure() {
-            let bound = if check == RECOVERY_TIME {
-                "heal.first-answer-within"
-            } else {
-                "heal.progress-within"
+        let ended = patient.record.verdict;
+        if [Verdict::Pass, Verdict::Excused].contains(&ended) {
+            let bound = match check {
+                LAST_QUORUM_AUDIT => "the subject's `patience`",
+                RECOVERY_TIME => "heal.first-answer-within",
+                _ => "heal.progress-within",
             };
             return Blame {
                 who: Who::Bound,
                 why: vec![format!(
-                    "with {PATIENCE} times as long after the heal it passes: it is slow, and not \
+                    "with {PATIENCE} times as long it passes: it is slow, and not \
                      stuck; if that is well, set {bound}"
                 )],
             };
         }
+        why.push(match ended {
+            Verdict::Liveness => format!("with {PATIENCE} times as long it fails as well"),
+            other => format!(
+                "with {PATIENCE} times as long it ends as `{}`",
+                other.name()
+            ),
+        });
         if spec.plan.heal.progress_within < spec.plan.cluster.knobs.election_timeout.1 {
             return one(
                 Who::Bound,
@@ -110,7 +119,7 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
     }
     Blame {
         who: Who::Subject,
-        why: of_subject(spec, record, check),
+        why: of_subject(spec, record, check, why),
     }
 }
 
@@ -121,13 +130,13 @@ fn nobody_is_heard_in_time(plan: &Plan) -> bool {
     plan.network.latency.mean().0.saturating_mul(2) > patience.0
 }
 
-fn of_subject(spec: &RunSpec, record: &RunRecord, check: &str) -> Vec<String> {
-    let mut why = Vec::new();
-    if record.verdict == Verdict::Liveness {
-        why.push(format!(
-            "with {PATIENCE} times as long after the heal it fails as well"
-        ));
-    }
+/// What speaks for the subject, behind what does so already.
+fn of_subject(
+    spec: &RunSpec,
+    record: &RunRecord,
+    check: &str,
+    mut why: Vec<String>,
+) -> Vec<String> {
     if let (Some(bug), Some((_, triggered))) = (&spec.bug, record.bug) {
         let honest = run(&RunSpec {
             bug: None,

@@ -59,7 +59,7 @@ impl<J: Judge> Run<J> {
         }
         self.world.settle_ledger();
         let (_, election) = self.plan.cluster.knobs.election_timeout;
-        let elections = ELECTIONS.saturating_mul(self.world.patience());
+        let elections = ELECTIONS.saturating_mul(self.patience);
         let within = Span(election.0.saturating_mul(elections));
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
         let sent = self.world.sent();

@@ -108,6 +108,8 @@ pub(super) struct Run<J: Judge> {
     pub(super) shows: bool,
     pub(super) world: Observed<J>,
     pub(super) jury: Jury,
+    /// How many times as long as usual a quorum that is left alone may take.
+    pub(super) patience: u64,
     pub(super) phase: Phase,
     /// Events that were handled and the number of the next line, before each step, when there is
     /// somebody who records.
@@ -152,6 +154,7 @@ impl<J: Judge> Run<J> {
             shows,
             world,
             jury,
+            patience: 1,
             phase: Phase::Chaos,
             steps: Vec::new(),
             taken: 0,

@@ -120,4 +120,16 @@ fn whoever_asks_for_patience_is_slow_and_does_not_stall() {
     let [slow, patient] = [&SLOW, &PATIENT].map(record);
     assert_eq!(slow.verdict, Verdict::Liveness, "{:?}", slow.message);
     assert_eq!(patient.verdict, Verdict::Pass, "{:?}", patient.message);
+    // As `explain` asks whether it is merely slow. By this heal it has acknowledged something.
+    let mut plan = testing::plan(3);
+    (plan.heal.at, plan.end.time) = (Instant(40_000_000_000), Instant(60_000_000_000));
+    let audited = |patience| {
+        let spec = RunSpec {
+            patience,
+            jury: Jury::only([LAST_QUORUM_AUDIT]),
+            ..RunSpec::new(plan.clone())
+        };
+        run_judged(&spec, &SLOW, ()).record.verdict
+    };
+    assert_eq!([1, 10].map(audited), [Verdict::Liveness, Verdict::Pass]);
 }

@@ -204,6 +204,7 @@ pub fn spec_of(settings: &Settings, drawn: Planned) -> (RunSpec, Judges) {
         checks: judges.checks(),
         jury,
         record: Recording::Nothing,
+        patience: 1,
         plan,
     };
     (spec, judges)

@@ -200,12 +200,6 @@ impl<O: Observer> World<O> {
         self.subject.quorums(&self.setup)
     }
 
-    /// How many times as long as usual things may take, by the subject's word.
-    #[must_use]
-    pub fn patience(&self) -> u64 {
-        self.subject.patience().max(1).into()
-    }
-
     /// Whether links, disks or clocks do what the subject relies on them not to do.
     #[must_use]
     pub fn goes_beyond_contract(&self) -> bool {
