@@ -31,6 +31,7 @@ use crate::panics::caught;
 use crate::plan::Plan;
 use crate::subject::catalog::{self, default_subject};
 use crate::subject::contract::short_of;
+use crate::subject::declared::impossible;
 use crate::subject::process::{CLUSTER, Facts, ProbeLevel, Setup, Subject};
 use crate::time::Instant;
 use crate::trace::logged;
@@ -39,7 +40,7 @@ use crate::trace::spacetime::Spacetime;
 use crate::trace::tale::{Line, Teller};
 use crate::verdict::court::Court;
 use crate::verdict::undecided::Undecided;
-use crate::verdict::{DETERMINISM, Failure, Judge};
+use crate::verdict::{DETERMINISM, Failure, Judge, PORT};
 use crate::world::tally::Milestone;
 use crate::world::world::World;
 
@@ -205,6 +206,10 @@ pub fn run(spec: &RunSpec) -> RunOutcome {
         let failure = Failure::undecided(Undecided::Subject, message);
         return RunOutcome::of(blank(&spec.plan, Some(failure)));
     };
+    if let Some(message) = impossible(subject, &spec.setup()) {
+        let failure = Failure::new(Verdict::Panic, PORT, message);
+        return RunOutcome::of(blank(&spec.plan, Some(failure)));
+    }
     let court = || {
         let RunSpec {
             plan, checks, jury, ..

@@ -133,3 +133,18 @@ fn whoever_asks_for_patience_is_slow_and_does_not_stall() {
     };
     assert_eq!([1, 10].map(audited), [Verdict::Liveness, Verdict::Pass]);
 }
+
+#[test]
+fn a_quorum_of_nobody_or_of_strangers_cannot_be() {
+    let is_impossible = |quorums| {
+        let subject = Declared {
+            slower: 1,
+            patience: 1,
+            quorums,
+        };
+        impossible(&subject, &RunSpec::new(testing::plan(3)).setup()).is_some()
+    };
+    assert!(is_impossible(|_| vec![Vec::new()]));
+    assert!(is_impossible(|_| vec![vec![Node(0)], vec![Node(3)]]));
+    assert!(!is_impossible(everybody) && !is_impossible(|_| Vec::new()));
+}
