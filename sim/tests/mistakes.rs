@@ -524,3 +524,20 @@ fn a_story_that_is_narrowed_to_nothing() {
         some.said
     );
 }
+
+#[test]
+fn a_sweep_whose_checks_have_nothing_to_compare_is_vacuous() {
+    let here = folder();
+    let swept = |only: &str| {
+        let words = format!("sweep safety/weather-3 --subject abd --seeds 0..2 --only {only}");
+        run(here.path(), &words)
+    };
+    let blind = swept("agreement,log-order");
+    assert_eq!(blind.status, Some(4), "{}", blind.data);
+    assert!(
+        blind.data.contains("vacuous: check `log-order`"),
+        "{}",
+        blind.data
+    );
+    assert_eq!(swept("agreement,linearizability").status, Some(0));
+}

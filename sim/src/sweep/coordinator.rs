@@ -187,8 +187,7 @@ pub fn sweep(
     broken.extend(unread);
     // Whoever reads the folder later must not take these results for all.
     let interrupted = interrupted || !broken.is_empty() || error.is_some();
-    let mut summary = tally.finish(&info.demands, cost, interrupted);
-    summary.unjudged = info.unjudged();
+    let mut summary = info.summary(&tally, cost, interrupted);
     for failure in &mut summary.failures {
         failure.repro = repeats.repros.get(&failure.fingerprint).cloned();
     }

@@ -11,10 +11,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use synod_reports::known::{Known, is_among};
 use synod_reports::line::ResultLine;
-use synod_reports::summary::{Cost, Demand, FORMAT, Failure, Summary};
+use synod_reports::summary::{Cost, Demand, Ending, FORMAT, Failure, Summary, Vacuity};
 use synod_reports::table::count;
+use synod_reports::tally::Tally;
 
 use crate::build;
+use crate::check::jury::{CONTRACT, UNEXPLAINED_HALT};
 use crate::check::suite::Suite;
 use crate::run::judges;
 use crate::scenario::library::cell_of;
@@ -114,10 +116,42 @@ impl RunInfo {
         is_among(&self.known, failure, &failure.scenario)
     }
 
+    /// What these runs of it come to.
+    #[must_use]
+    pub fn summary(&self, tally: &Tally, cost: Cost, interrupted: bool) -> Summary {
+        let mut summary = tally.finish(&self.demands, cost, interrupted);
+        summary.unjudged = self.unjudged();
+        // Floors are for whole sweeps.
+        let is_green = [Ending::Passed, Ending::Inconclusive].contains(&summary.ending());
+        if is_green && self.shard.is_none() {
+            summary.vacuous = self.judged_in_vain(&summary);
+        }
+        summary
+    }
+
+    /// The checks that were named, if none of them has compared anything: that no run failed says nothing then.
+    fn judged_in_vain(&self, summary: &Summary) -> Vec<Vacuity> {
+        let has_judged = |name: &String| {
+            // These count nothing while all is well.
+            [CONTRACT, UNEXPLAINED_HALT].contains(&name.as_str())
+                || (summary.checks.get(name)).is_some_and(|checked| checked.times > 0)
+        };
+        let named = self.settings.only.named();
+        if named.iter().any(has_judged) {
+            return Vec::new();
+        }
+        let vacuity = |name: &String| Vacuity {
+            what: "check".to_owned(),
+            name: name.clone(),
+            scenario: None,
+            runs: summary.runs,
+        };
+        named.iter().map(vacuity).collect()
+    }
+
     /// The checks that were to judge and find nothing for that in the engine that is swept, each with what
     /// it does not show.
-    #[must_use]
-    pub fn unjudged(&self) -> BTreeMap<String, String> {
+    fn unjudged(&self) -> BTreeMap<String, String> {
         let settings = &self.settings;
         let name = settings.subject.as_deref().unwrap_or(default_subject());
         let checks = settings.judges.unwrap_or_default().checks();

@@ -191,8 +191,7 @@ fn write(
             break;
         }
     }
-    let mut summary = tally.finish(&whole.demands, cost, interrupted);
-    summary.unjudged = whole.unjudged();
+    let mut summary = whole.summary(&tally, cost, interrupted);
     for failure in &mut summary.failures {
         let Some(&shard) = first_shards.get(&failure.fingerprint) else {
             continue;
