@@ -2,6 +2,7 @@
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use clap::Args;
 use synod_reports::summary::Summary;
@@ -10,6 +11,8 @@ use synod_reports::track::Mark;
 use crate::build;
 use crate::cli::units;
 use crate::cli::which::options_of;
+use crate::subject::catalog;
+use crate::subject::process::Subject;
 use crate::sweep::file::put;
 use crate::sweep::folder::RunInfo;
 
@@ -47,12 +50,39 @@ impl TrackOptions {
     pub fn drift(&self, summary: &Summary, info: &RunInfo) -> Result<Vec<String>, String> {
         match &self.track {
             Some(file) if !summary.interrupted => {
-                let mark = Mark::of(summary, build::COMMIT, &swept(info));
+                let commit = commit(&catalog::guests(), Path::new("."));
+                let mark = Mark::of(summary, &commit, &swept(info));
                 keep(file, mark, self.track_bound)
             }
             _ => Ok(Vec::new()),
         }
     }
+}
+
+/// The commit of what is under test. Synod's own says nothing of a guest's, which is the one that
+/// is checked out in this folder. Where there is none, each build counts as a commit.
+fn commit(guests: &[&dyn Subject], folder: &Path) -> String {
+    let commit = if guests.is_empty() {
+        (build::COMMIT != "unknown").then(|| build::COMMIT.to_owned())
+    } else {
+        // A package inside somebody else's repository must not claim that one's commit.
+        git(folder, "ls-files --error-unmatch .").and(git(folder, "rev-parse --short=12 HEAD"))
+    };
+    commit.unwrap_or_else(|| build::identity().to_owned())
+}
+
+/// What git prints there, if it is installed and ends well.
+fn git(folder: &Path, words: &str) -> Option<String> {
+    let mut git = Command::new("git");
+    // In a hook these name the hook's repository.
+    git.env_remove("GIT_DIR").env_remove("GIT_INDEX_FILE");
+    let done = git
+        .args(words.split(' '))
+        .current_dir(folder)
+        .output()
+        .ok()?;
+    let text = String::from_utf8(done.stdout).ok()?;
+    done.status.success().then(|| text.trim().to_owned())
 }
 
 /// What was swept, and nothing else is called so.
@@ -90,6 +120,7 @@ mod tests {
     use synod_reports::pace::Pace;
     use synod_reports::record::Costs;
 
+    use crate::subject::abd::Abd;
     use crate::sweep::fake::info;
     use crate::sweep::seeds::Seeds;
 
@@ -100,6 +131,25 @@ mod tests {
         assert_eq!(of(&["a", "b"]), "2 scenarios, seeds 0..3 (a, b)");
         assert_eq!(of(&["a"]), "a, seeds 0..3");
         assert_eq!(of(&[]), "the mix, seeds 0..3", "as it was always called");
+    }
+
+    #[test]
+    fn a_guest_goes_by_its_own_commits_or_else_by_its_builds() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let folder = folder.path();
+        let commit = || commit(&[&Abd], folder);
+        let committed = || {
+            let user = "-c user.name=a -c user.email=a@b -c commit.gpgsign=false";
+            git(folder, &format!("{user} commit --allow-empty -m a")).map(|_| commit())
+        };
+        std::fs::write(folder.join("Cargo.toml"), "").expect("it can be written");
+        // A machine may have no git.
+        let has_git = git(folder, "init").and(committed()).is_some();
+        assert_eq!(commit(), build::identity(), "nothing of it is tracked");
+        if has_git {
+            git(folder, "add .");
+            assert_ne!(committed(), committed());
+        }
     }
 
     #[test]
