@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ablation::Ablation;
 use crate::interval::{ci95, median_runs};
+use crate::record::RunRecord;
 use crate::table::{self, rounded};
 
 /// What is known of a planted bug.
@@ -35,6 +36,8 @@ pub struct Count {
     /// Failures that are not the bug's: it had changed nothing, or the run failed without it as
     /// well, or not again.
     pub unsound: u64,
+    /// The scenario and the seed of one of them.
+    pub unsound_run: Option<(String, u64)>,
     /// The runs and detections of each scenario.
     pub scenarios: BTreeMap<String, Share>,
     /// The runs and detections of each strategy, lost runs apart.
@@ -116,6 +119,15 @@ pub struct HuntRow {
     /// What the detections owe to the parts of the harness, if that was asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ablation: Option<Ablation>,
+}
+
+impl Count {
+    /// The failure of this run is not the bug's.
+    pub fn add_unsound(&mut self, record: &RunRecord) {
+        self.unsound += 1;
+        let run = || (record.scenario.clone(), record.seed);
+        self.unsound_run.get_or_insert_with(run);
+    }
 }
 
 impl HuntRow {

@@ -507,7 +507,8 @@ fn count_failure<'f>(failures: &'f mut Vec<Failure>, record: &RunRecord) -> &'f 
 }
 
 /// The failure that this run stands for, before any run is counted.
-fn failure_of(record: &RunRecord) -> Failure {
+#[must_use]
+pub fn failure_of(record: &RunRecord) -> Failure {
     let (check, message) = said(record);
     Failure {
         fingerprint: fingerprint(check, message),

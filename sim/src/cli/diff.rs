@@ -274,6 +274,7 @@ fn make(
         jobs: arguments.work.jobs(),
         hang_after: arguments.work.hang_after,
         halt: &halt,
+        known: &[],
         place: &mut place,
     };
     let done = trials.make(settings, targets.iter().cloned(), &mut |_, line, _| {

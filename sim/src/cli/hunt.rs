@@ -1,7 +1,9 @@
 //! `synod hunt`: how soon each planted bug is found.
 
-use clap::Args;
+use std::path::PathBuf;
 use std::sync::atomic::Ordering;
+
+use clap::Args;
 use synod_reports::certificate;
 use synod_reports::hunt::{self, BugCard, HuntRow};
 
@@ -9,10 +11,11 @@ use crate::check::jury::Jury;
 use crate::choices::Strategy;
 use crate::cli::exit;
 use crate::cli::options::{Format, Global, WorkOptions};
-use crate::cli::terminal::{self, fail, print};
+use crate::cli::terminal::{self, fail, print, warn};
 use crate::subject::bug_card::{bugs, unknown};
 use crate::subject::catalog::default_subject;
 use crate::sweep::hunt::{Plan, hunt};
+use crate::sweep::known;
 use crate::sweep::pool::Place;
 use crate::sweep::seeds::Seeds;
 use crate::sweep::settings::{Judges, Settings};
@@ -32,7 +35,8 @@ Examples:
 Each bug is planted in a fixed number of fresh seeds, and the hunt does not stop at the first \
 detection. A failure counts when the bug had changed something in it. Twenty of those are made \
 again, and all of them if one of the twenty does not count: they must fail so again, and pass \
-without the bug. Intervals are exact \
+without the bug. A bug shifts the timing, so what the engine fails by in other seeds would count \
+too: sweep it first, and name that in `--known`. Intervals are exact \
 (Clopper-Pearson, 95 %). `reached` and `triggered` count runs. Runs that hang, crash or pass their \
 memory are counted apart, as `lost`. `--format jsonl` prints a line for each bug as soon as it is \
 done. Exit 1 when a bug was not found, or a failure was not the bug's.")]
@@ -92,6 +96,9 @@ pub struct HuntArgs {
     /// The engine
     #[arg(long, env = "SYNOD_SUBJECT", value_name = "NAME", default_value_t = default_subject().to_owned())]
     subject: String,
+    /// What the engine fails by without any bug, as for `sweep`: such a failure counts for nothing
+    #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
+    known: Option<PathBuf>,
     /// Print a Markdown table
     #[arg(long, env = "SYNOD_MARKDOWN", value_parser = clap::builder::FalseyValueParser::new())]
     markdown: bool,
@@ -139,8 +146,15 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         Ok(scenarios) => scenarios,
         Err(message) => return fail(exit::USAGE, &message),
     };
+    let (known, past) = match arguments.known.as_deref().map(known::read).transpose() {
+        Ok(read) => read.unwrap_or_default(),
+        Err(message) => return fail(exit::USAGE, &message),
+    };
+    for sentence in past {
+        warn(&sentence);
+    }
     let halt = terminal::interrupts();
-    let (mut rows, mut broken) = (Vec::new(), None);
+    let (mut rows, mut unsound, mut broken) = (Vec::new(), Vec::new(), None);
     for card in &cards {
         let plan = Plan {
             settings: Settings {
@@ -148,6 +162,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
                 ..base.clone()
             },
             scenarios: scenarios.clone(),
+            known: known.clone(),
             seeds,
             up_to: arguments.up_to,
             until_found: arguments.until_found,
@@ -171,6 +186,9 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         match counted {
             Ok(count) => {
                 tracing::info!("{}: {} of {} runs", card.name, count.detections, count.runs);
+                if let Some((scenario, seed)) = &count.unsound_run {
+                    unsound.push(format!("{} in {scenario} seed {seed}", card.name));
+                }
                 let row = HuntRow::new(card, count);
                 if arguments.format == Format::Jsonl {
                     print(&(serde_json::to_string(&row).expect("plain data") + "\n"));
@@ -210,16 +228,12 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         .filter(|row| row.detections == 0)
         .map(|row| row.bug.as_str())
         .collect();
-    let unsound: Vec<&str> = rows
-        .iter()
-        .filter(|row| row.unsound > 0)
-        .map(|row| row.bug.as_str())
-        .collect();
     if halt.load(Ordering::Relaxed) {
         exit::INTERRUPTED
     } else if !unsound.is_empty() {
         let message = format!(
-            "runs failed that the bug had no part in (`unsound`): {}",
+            "runs failed that the bug had no part in (`unsound`), such as {}. What the engine fails by \
+             without a bug belongs in --known; what a bug does, `Process::bug` has to count",
             unsound.join(", ")
         );
         fail(exit::FAILED, &message)

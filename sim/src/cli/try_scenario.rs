@@ -119,6 +119,7 @@ pub fn run(arguments: &TryArgs, global: &Global) -> u8 {
         jobs: arguments.work.jobs(),
         hang_after: arguments.work.hang_after,
         halt: &halt,
+        known: &[],
         place: &mut place,
     };
     let all = match tryout(&plan, &mut trials) {

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use synod_reports::hunt::{Count, Share};
+use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
@@ -28,6 +29,8 @@ pub struct Plan {
     pub settings: Settings,
     /// The scenarios; none: the mix.
     pub scenarios: Vec<String>,
+    /// What the engine fails by without any bug: that is no detection, and not unsound.
+    pub known: Vec<Known>,
     /// The first batch of seeds.
     pub seeds: Seeds,
     /// Further batches of the same size are added until the bug was found or so many seeds were
@@ -57,6 +60,7 @@ pub fn hunt<'a>(
         jobs: plan.jobs,
         hang_after: plan.hang_after,
         halt,
+        known: &plan.known,
         place,
     };
     let mut count = Count::default();
@@ -149,7 +153,7 @@ fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
     // fails is no work of a check's.
     let idle = record.bug.is_some() && triggered == 0;
     if idle || record.check.as_deref() == Some(HARNESS) {
-        count.unsound += 1;
+        count.add_unsound(record);
         return false;
     }
     for share in shares(count, line) {
@@ -201,7 +205,7 @@ fn sound(
                 continue;
             }
             all_sound = false;
-            count.unsound += 1;
+            count.add_unsound(record);
             count.detections -= 1;
             for share in shares(count, &one.line) {
                 share.detections -= 1;
@@ -249,6 +253,7 @@ mod tests {
     use crate::sweep::fake::{Behaviour, Fake};
     use crate::sweep::lost;
     use synod_reports::ablation::Part;
+    use synod_reports::fingerprint::fingerprint;
 
     fn plan(seeds: Seeds, up_to: u64, until_found: bool) -> Plan {
         Plan {
@@ -257,6 +262,7 @@ mod tests {
                 ..Settings::default()
             },
             scenarios: Vec::new(),
+            known: Vec::new(),
             seeds,
             up_to,
             until_found,
@@ -358,6 +364,22 @@ mod tests {
         assert_eq!((anyway.detections, anyway.unsound), (0, 5));
         let untouched = count(Behaviour::BugFailsEvery(10), seeds, 0, false);
         assert_eq!((untouched.detections, untouched.unsound), (4, 1));
+        assert_eq!(untouched.unsound_run, Some(("smoke/mix-0".to_owned(), 0)));
+    }
+
+    #[test]
+    fn what_is_known_of_the_engine_is_no_work_of_the_bug() {
+        let mut plan = plan(Seeds { start: 0, end: 50 }, 0, false);
+        plan.known = vec![Known {
+            fingerprint: fingerprint("agreement", "slot 0: two values"),
+            scenarios: vec!["smoke/mix-0".to_owned()],
+            reason: "#7".to_owned(),
+            until: "2030-01-01".to_owned(),
+            runs: 0,
+        }];
+        // Seeds 0 and 30 are of that scenario.
+        assert_eq!(counted(Behaviour::FailEvery(10), &plan).unsound, 3);
+        assert_eq!(counted(Behaviour::BugFailsEvery(10), &plan).detections, 3);
     }
 
     #[test]

@@ -4,8 +4,10 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use synod_reports::known::{Known, is_among};
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
+use synod_reports::tally::failure_of;
 
 use crate::sweep::order::Reorder;
 use crate::sweep::pool::{Broken, Place, Pool};
@@ -19,6 +21,8 @@ pub struct Trials<'t, 'a> {
     pub hang_after: Duration,
     /// Set by whoever wants to stop at once.
     pub halt: &'t AtomicBool,
+    /// A run that fails so comes back as excused.
+    pub known: &'t [Known],
     /// Opens a place of work with these settings.
     pub place: &'t mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
 }
@@ -52,7 +56,13 @@ impl Trials<'_, '_> {
         };
         pool.work(&mut place, &mut || items.next(), &mut |report| {
             order.push(report.number, (report.line, report.cpu_ns));
-            while let Some((line, cpu_ns)) = order.pop() {
+            while let Some((mut line, cpu_ns)) = order.pop() {
+                let record = &mut line.record;
+                if record.verdict.is_failure()
+                    && is_among(self.known, &failure_of(record), &record.scenario)
+                {
+                    record.verdict = Verdict::Excused;
+                }
                 let target = done.next().expect("it was handed out");
                 if sink(target, line, cpu_ns).is_break() {
                     return ControlFlow::Break(());

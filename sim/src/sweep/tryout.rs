@@ -328,6 +328,7 @@ mod tests {
             jobs: 1,
             hang_after: Duration::from_secs(9),
             halt: &halt,
+            known: &[],
             place: &mut place,
         };
         let plan = Plan {
