@@ -8,7 +8,7 @@ use synod_port::files::FileName;
 
 use crate::ids::Node;
 use crate::scenario::own::OwnSetting;
-use crate::subject::contract::{Clocks, Links, majorities};
+use crate::subject::contract::{Clocks, Links};
 use crate::subject::kit::bugs::BUGS;
 use crate::subject::kit::cell;
 use crate::subject::kit::dialect::Plain;
@@ -83,7 +83,19 @@ impl<L: ReplicatedLog> Subject for Served<L> {
         if voters::change(setup) {
             return vec![(0..setup.replicas).map(Node).collect()];
         }
-        majorities(setup.replicas)
+        L::quorums(setup)
+    }
+
+    fn patience(&self) -> u32 {
+        L::PATIENCE
+    }
+
+    fn has_leader(&self) -> bool {
+        L::HAS_LEADER
+    }
+
+    fn catches_up_from_peers(&self) -> bool {
+        L::CATCHES_UP_FROM_PEERS
     }
 
     fn campaigns_when_asked(&self) -> bool {

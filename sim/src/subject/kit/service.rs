@@ -12,7 +12,7 @@ use crate::history::operation::{Action, Call};
 use crate::ids::{Client, Node};
 use crate::scenario::own::OwnSetting;
 use crate::scenario::select::REPLICAS_MAX;
-use crate::subject::contract::{Clocks, Links};
+use crate::subject::contract::{Clocks, Links, majorities};
 use crate::subject::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
 use crate::subject::kit::cell::{Cell, Told};
 use crate::subject::kit::dialect::{Request, reply, request};
@@ -52,6 +52,20 @@ pub trait ReplicatedLog: Sized + 'static {
     /// Whether it tries to lead [when it is asked](Self::on_campaign).
     const CAMPAIGNS_WHEN_ASKED: bool = false;
 
+    /// As [`Subject::patience`](crate::subject::process::Subject::patience).
+    const PATIENCE: u32 = 1;
+
+    /// As [`Subject::has_leader`](crate::subject::process::Subject::has_leader).
+    const HAS_LEADER: bool = true;
+
+    /// As [`Subject::catches_up_from_peers`](crate::subject::process::Subject::catches_up_from_peers).
+    const CATCHES_UP_FROM_PEERS: bool = false;
+
+    /// As [`Subject::quorums`](crate::subject::process::Subject::quorums), while the voters do not change.
+    fn quorums(setup: &Setup) -> Vec<Vec<Node>> {
+        majorities(setup.replicas)
+    }
+
     /// A replica that has not booted yet; others than this service only where a setting makes another
     /// type of engine.
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
@@ -80,6 +94,9 @@ pub trait ReplicatedLog: Sized + 'static {
     /// A session with a peer begins, if the engine's links have such. What waits for the disk since
     /// the last one leaves in this one.
     fn on_connected(&mut self, _peer: Node) {}
+
+    /// That session has ended, perhaps some time ago.
+    fn on_disconnected(&mut self, _peer: Node) {}
 
     /// An operator wants this replica to lead. That counts as a fault that took effect when the step has any output:
     /// an engine that will try later says so in a [note](Host::note).
@@ -344,6 +361,7 @@ impl<L: ReplicatedLog> Process for Service<L> {
                 }
             }
             (Input::Connected { peer, .. }, Some(log)) => log.on_connected(peer),
+            (Input::Disconnected { peer, .. }, Some(log)) => log.on_disconnected(peer),
             (Input::Campaign, Some(log)) => log.on_campaign(&mut self.host),
             (Input::Deadline, Some(log)) if now.mono >= self.next_tick => {
                 log.tick(&mut self.host);
