@@ -43,6 +43,8 @@ pub struct Cell {
     /// What this boot has read so far; none once that is over.
     found: Option<Vec<(Place, Vec<u8>)>>,
     last: Place,
+    /// The number of the save that this boot began with.
+    boot_number: u64,
     /// The bytes that were saved, and those that were added since.
     saved: usize,
     added: usize,
@@ -65,6 +67,13 @@ impl Cell {
     pub fn boot(&mut self) {
         self.found = Some(Vec::new());
         self.queue.push_back(DiskOp::List);
+    }
+
+    /// A boot counter, from [`Told::Read`] on: greater than that of every earlier boot which came to [`Told::Saved`],
+    /// unless the disk was lost. It skips numbers.
+    #[must_use]
+    pub const fn boot_number(&self) -> u64 {
+        self.boot_number
     }
 
     /// Whether nothing is being read or saved.
@@ -133,7 +142,7 @@ impl Cell {
                 found.push((words, rest.to_vec()));
             }
             (Ok(_), _) => {}
-            (Err(_), _) => return halt("the disk failed", false),
+            (Err(error), _) => return halt(&format!("the disk failed: {error:?}"), false),
         }
         if !self.is_idle() {
             return Told::Nothing;
@@ -156,6 +165,7 @@ impl Cell {
         }
         self.last = [save, 0];
         self.save(&bytes);
+        self.boot_number = self.last[0];
         // Much of it may mean nothing any more.
         (self.saved, self.added) = (0, bytes.len());
         Told::Read(bytes)
@@ -300,13 +310,19 @@ mod tests {
             let (mut cell, Told::Read(bytes)) = boot(&mut files) else {
                 panic!("after {most} operations it does not come back");
             };
+            assert!(
+                cell.boot_number() > 1,
+                "{most}: the first boot has had that"
+            );
             let last = &states[states.len() - 2..];
             assert!(last.contains(&&bytes[..]), "{most}: {bytes:?}, {last:?}");
             // What is added then belongs to what was read, and to nothing before it.
             cell.add(b"more");
             work(&mut cell, &mut files, usize::MAX);
             let more = [&bytes[..], b"more"].concat();
-            assert_eq!(boot(&mut files).1, Told::Read(more), "{most}");
+            let (next, told) = boot(&mut files);
+            assert_eq!(told, Told::Read(more), "{most}");
+            assert!(next.boot_number() > cell.boot_number(), "{most}");
             if is_over {
                 assert!(most > 15, "{most}");
                 return;

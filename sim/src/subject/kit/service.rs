@@ -144,6 +144,8 @@ pub struct Start {
     pub setup: Setup,
     /// Who boots.
     pub node: Node,
+    /// Greater than that of every earlier boot which took part, unless the disk was lost.
+    pub boot: u64,
     /// The only randomness of the boot.
     pub entropy: [u8; 32],
     /// The scenario's shortest election timeout, at least 1, and the end of the longest, in ticks.
@@ -208,6 +210,7 @@ impl<L: ReplicatedLog> Service<L> {
             start: Start {
                 setup: setup.clone(),
                 node,
+                boot: 0,
                 entropy: [0; 32],
                 timeouts: (shortest, (longest.0 / tick).max(shortest) + 1),
             },
@@ -239,6 +242,7 @@ impl<L: ReplicatedLog> Service<L> {
         let [.., a, b] = self.start.entropy;
         let phase = u64::from(u16::from_le_bytes([a, b]));
         self.next_tick = now + ((self.tick * phase) >> 16) + 1;
+        self.start.boot = self.cell.boot_number();
         self.log = Some(L::start(&self.start, stored, &mut self.host));
     }
 
