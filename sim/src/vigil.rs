@@ -1,5 +1,6 @@
 //! Which step is being taken, for whoever waits for its end outside of the run: a step that never
-//! ends can be named, and so can one in which the process dies, if each is told before it is taken.
+//! ends can be named, and so can one in which the process dies, if each is told before it is taken. To make a process
+//! and to ask for its deadline count as steps.
 //!
 //! There is one run at a time in a worker. Where there are several, as in tests, nobody asks.
 

@@ -9,6 +9,7 @@ use crate::subject::process::Input;
 use crate::time::Span;
 use crate::trace::event::Event;
 use crate::trace::observer::Observer;
+use crate::vigil;
 
 use super::digest::Mark;
 use super::disk::{Kept, Lost, PowerReport};
@@ -56,7 +57,9 @@ impl<O: Observer> World<O> {
         machine.clock.boot(self.stage.now);
         let restarted = self.restarted.as_ref().filter(|_| machine.boot > 1);
         let setup = restarted.unwrap_or(&self.setup);
+        let vigil = vigil::begins(who.0, self.stage.number);
         machine.process = Some(self.subject.make(setup, who));
+        drop(vigil);
         self.applied[node] = 0;
         let boot = u64::from(machine.boot);
         if let Some(Doom::InRecovery { by, left, .. }) = machine.in_recovery() {

@@ -120,11 +120,11 @@ impl<O: Observer> World<O> {
     /// when the wake-up comes.
     pub(super) fn rearm(&mut self, node: usize) {
         let machine = &mut self.machines[node];
-        let Some(deadline) = machine
-            .process
-            .as_ref()
-            .and_then(|process| process.deadline())
-        else {
+        let who = u8::try_from(node).expect("at most 9 replicas");
+        let Some(deadline) = machine.process.as_ref().and_then(|process| {
+            let _vigil = vigil::begins(who, self.stage.number);
+            process.deadline()
+        }) else {
             return;
         };
         if machine.wake.is_some_and(|(wake, _)| wake <= deadline) {
@@ -135,13 +135,7 @@ impl<O: Observer> World<O> {
         let at = machine.clock.true_time(deadline).max(self.stage.now) + late;
         machine.wake = Some((deadline, at));
         let boot = machine.boot;
-        self.stage.agenda.push(
-            at,
-            Due::Wake {
-                node: u8::try_from(node).expect("at most 9 replicas"),
-                boot,
-            },
-        );
+        self.stage.agenda.push(at, Due::Wake { node: who, boot });
     }
 
     /// Steps a process, and does what it asks for.
