@@ -47,7 +47,7 @@ fn names_that_are_none() {
         refused(
             &run(at, &format!("{words} --beyond-contract")),
             2,
-            &["goes beyond the contract, and `synod` relies on nothing"],
+            &["to go beyond the contract, and `synod` relies on nothing"],
         );
     }
     refused(

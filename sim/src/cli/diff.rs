@@ -15,7 +15,7 @@ use crate::cli::look;
 use crate::cli::options::{Format, Global, RunOptions, WorkOptions, document};
 use crate::cli::replay::replayed;
 use crate::cli::terminal::{self, Failed, fail, invocation, print, say};
-use crate::cli::which::Which;
+use crate::cli::which::{Which, options_of};
 use crate::subject::bug_card::{bugs, unknown};
 use crate::sweep::folder;
 use crate::sweep::pool::Place;
@@ -300,11 +300,12 @@ fn parting(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, Fa
     let mut sides = Vec::new();
     for name in [&arguments.a, &arguments.b] {
         match Side::of(name, &arguments.set)? {
-            Side::Folder(_) => {
+            Side::Folder(path) => {
                 say(&format!(
-                    "To see where they part, run `{} replay {} -v` with each build",
+                    "To see where they part, run `{} replay {}{} -v` with each build",
                     invocation(),
-                    which.named(&RunOptions::default())
+                    which.named(&RunOptions::default()),
+                    options_of(&folder::read_info(&path)?.settings)
                 ));
                 return Ok(String::new());
             }

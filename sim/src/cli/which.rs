@@ -20,6 +20,7 @@ use crate::sweep::memory;
 use crate::sweep::settings::{Settings, Target};
 use crate::sweep::shelf;
 use crate::sweep::source::{Origin, Selection, Source};
+use crate::verdict::DETERMINISM;
 
 /// A run.
 #[derive(Args, Clone, Debug)]
@@ -119,7 +120,10 @@ impl Which {
         let record = outcome.record;
         let Some(goal) = Goal::of(&record) else {
             let verdict = record.verdict.name();
-            let message = format!("there is nothing to {to_do}: the run ended as `{verdict}`");
+            let mut message = format!("there is nothing to {to_do}: the run ended as `{verdict}`");
+            if named.as_deref() == Some(DETERMINISM) {
+                message += "; it came out in two ways once, and `replay` with `--diff` and its own seed shows where";
+            }
             return Err(fail(exit::VACUOUS, &message));
         };
         if let Some(named) = named.filter(|named| *named != goal.check) {

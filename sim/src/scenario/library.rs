@@ -169,7 +169,13 @@ impl Library {
                     .find(|name| name.rsplit('/').next() == Some(short))
             })
         });
-        let meant = near.map_or(String::new(), |near| format!("did you mean `{near}`? "));
+        let meant = if embedded::FILES.iter().any(|(own, _)| *own == name) {
+            format!(
+                "it is one of those that are built in, which are used where there is no folder {FOLDER}/. "
+            )
+        } else {
+            near.map_or(String::new(), |near| format!("did you mean `{near}`? "))
+        };
         let help = format!("{meant}`synod scenario list` shows all {}", names.len());
         LoadError::new(
             Source::new(name, ""),

@@ -54,7 +54,7 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
     let relies = Contract::of(subject) != Contract::default();
     if beyond.is_some_and(|beyond| *beyond.get_ref()) && !relies {
         return Some(format!(
-            "{} goes beyond the contract, and `{}` relies on nothing that could be broken",
+            "{} is to go beyond the contract, and `{}` relies on nothing that could be broken",
             scenario.name,
             subject.name()
         ));
