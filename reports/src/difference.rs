@@ -216,10 +216,10 @@ impl Display for Difference {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let [one, other] = &self.sides;
         writeln!(f, "A is {}, B is {}", one.name, other.name)?;
-        let share = as_float(self.parted) / as_float(self.runs.max(1)) * 100.0;
+        let share = as_float(self.parted) / as_float(self.runs.max(1)) * 1e6;
         writeln!(
             f,
-            "clients see another thing in {} of {}, {} %; {} of them end otherwise",
+            "clients see another thing in {} of {}, {} in a million; {} of them end otherwise",
             grouped(self.parted),
             count(self.runs, "run"),
             rounded(share),
@@ -354,7 +354,7 @@ mod tests {
         assert!((difference.sides[0].messages - 6.0).abs() < 1e-9);
         let text = difference.to_string();
         assert!(
-            text.contains("another thing in 0 of 2 runs, 0 %;"),
+            text.contains("another thing in 0 of 2 runs, 0 in a million;"),
             "{text}"
         );
     }
@@ -378,7 +378,10 @@ mod tests {
         let worst: Vec<u64> = difference.worst.iter().map(|parted| parted.seed).collect();
         assert_eq!(worst, [2, 3]);
         let text = difference.to_string();
-        assert!(text.contains(" in 2 of 3 runs, 66.7 %;"), "{text}");
+        assert!(
+            text.contains(" in 2 of 3 runs, 666,667 in a million;"),
+            "{text}"
+        );
         assert!(text.contains("  1 pass -> safety (agreement)\n"), "{text}");
         assert!(
             text.contains("a/b seed 3: pass, with other answers"),

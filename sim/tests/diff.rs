@@ -11,7 +11,7 @@ fn equal_sides_see_the_same_and_a_planted_bug_shows() {
     let here = here.path();
     let same = run(here, "diff synod synod --seeds 0..6 --no-progress");
     assert_eq!(same.status, Some(0), "{}", same.said);
-    let none = "clients see another thing in 0 of 6 runs, 0 %; 0 of them end otherwise";
+    let none = "clients see another thing in 0 of 6 runs, 0 in a million; 0 of them end otherwise";
     assert!(same.data.contains(none), "{}", same.data);
     let bug = run(
         here,
