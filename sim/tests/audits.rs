@@ -1,4 +1,5 @@
-//! The story of an audit that fails is told to its end, fork and all.
+//! The story of an audit that fails is told to its end, fork and all; and what else goes wrong in it
+//! hides no lost write.
 
 use synod_reports::record::Verdict;
 use synod_sim::check::jury::Jury;
@@ -126,17 +127,28 @@ fn what_the_leader_before_ended_before_it_left_is_not_lost() {
     fork(&report, " saw the leader before leave");
 }
 
-/// The engine, but after a boot that is not the first nobody hears of the key `progress`, which an audit reads last.
-struct Deaf;
-
-struct DeafProcess {
-    inner: Box<dyn Process>,
-    is_deaf: bool,
+/// The engine, but after a boot that is not the first it ails of the key `progress`, which an audit
+/// reads last.
+#[derive(Clone, Copy)]
+enum Ailing {
+    /// It does not hear a request for it.
+    Deaf,
+    /// It panics at the second one, which follows when the first had no answer.
+    Panics,
+    /// It is well, and says that its first replica alone is a quorum, too.
+    Boasts,
 }
 
-impl Subject for Deaf {
+struct AilingProcess {
+    inner: Box<dyn Process>,
+    ailment: Ailing,
+    is_late: bool,
+    was_asked: bool,
+}
+
+impl Subject for Ailing {
     fn name(&self) -> &'static str {
-        "deaf"
+        "ailing"
     }
 
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
@@ -144,13 +156,21 @@ impl Subject for Deaf {
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        let inner = Synod.make(setup, node);
-        let is_deaf = false;
-        Box::new(DeafProcess { inner, is_deaf })
+        Box::new(AilingProcess {
+            inner: Synod.make(setup, node),
+            ailment: *self,
+            is_late: false,
+            was_asked: false,
+        })
     }
 
     fn dialect(&self) -> &'static dyn Dialect {
         Synod.dialect()
+    }
+
+    fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
+        let boast = matches!(self, Self::Boasts).then(|| vec![Node(0)]);
+        boast.into_iter().chain(Synod.quorums(setup)).collect()
     }
 
     fn reader(&self) -> Option<&'static dyn Reader> {
@@ -158,13 +178,19 @@ impl Subject for Deaf {
     }
 }
 
-impl Process for DeafProcess {
+impl Process for AilingProcess {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
-        match input {
-            Input::Boot { .. } => self.is_deaf = now.wall > EPOCH + Span::from_millis(1).0,
-            Input::Request { bytes, .. }
-                if self.is_deaf && bytes.windows(8).any(|word| word == b"progress") =>
+        let is_last = |bytes: &[u8]| bytes.windows(8).any(|word| word == b"progress");
+        match (&input, self.ailment) {
+            (Input::Boot { .. }, _) => self.is_late = now.wall > EPOCH + Span::from_millis(1).0,
+            (Input::Request { bytes, .. }, Ailing::Deaf | Ailing::Panics)
+                if self.is_late && is_last(bytes) =>
             {
+                let is_again = std::mem::replace(&mut self.was_asked, true);
+                assert!(
+                    !is_again || matches!(self.ailment, Ailing::Deaf),
+                    "not again"
+                );
                 return;
             }
             _ => {}
@@ -181,10 +207,14 @@ impl Process for DeafProcess {
     }
 }
 
-#[test]
-fn a_read_that_an_audit_waits_for_in_vain_hides_no_wrong_answer_to_another() {
-    let text = "format = 1\ntitle = \"t\"\nwhy = \"w\"\ncluster.replicas = 1\ndisk.sync = \"30ms\"\nworkload.keys = 4";
-    let scenario = parse("x", text, &[], &names()).expect("it is a scenario");
+/// The subject ends its first audit so, and yet the writes are missed that it answers too early.
+#[track_caller]
+fn hides_no_lost_write(subject: &'static Ailing, replicas: u8, ailment: Verdict) {
+    let text = format!(
+        "format = 1\ntitle = \"t\"\nwhy = \"w\"\ncluster.replicas = {replicas}\n\
+         disk.sync = \"30ms\"\nworkload.keys = 4"
+    );
+    let scenario = parse("x", &text, &[], &names()).expect("it is a scenario");
     let verdict = |seed, bug: Option<&str>| {
         let spec = RunSpec {
             bug: bug.map(str::to_owned),
@@ -193,10 +223,25 @@ fn a_read_that_an_audit_waits_for_in_vain_hides_no_wrong_answer_to_another() {
             jury: Jury::only(["last-quorum-audit"]),
             ..RunSpec::new(draw(&scenario, seed))
         };
-        let court = Court::new(1, Deaf.reader(), spec.checks, spec.jury.clone());
-        run_judged(&spec, &Deaf, court).record.verdict
+        let court = Court::new(replicas, subject.reader(), spec.checks, spec.jury.clone());
+        run_judged(&spec, subject, court).record.verdict
     };
-    assert_eq!(verdict(0, None), Verdict::Liveness);
-    let hasty = Some("leader-self-ack-before-fsync");
+    assert_eq!(verdict(0, None), ailment);
+    let hasty = Some("accepted-before-fsync");
     assert!((0..10).any(|seed| verdict(seed, hasty) == Verdict::Safety));
+}
+
+#[test]
+fn a_read_that_an_audit_waits_for_in_vain_hides_no_wrong_answer_to_another() {
+    hides_no_lost_write(&Ailing::Deaf, 1, Verdict::Liveness);
+}
+
+#[test]
+fn a_panic_hides_no_wrong_answer_that_came_before_it() {
+    hides_no_lost_write(&Ailing::Panics, 1, Verdict::Panic);
+}
+
+#[test]
+fn a_quorum_that_stalls_hides_none_that_answers_wrongly() {
+    hides_no_lost_write(&Ailing::Boasts, 3, Verdict::Liveness);
 }

@@ -3,7 +3,7 @@
 
 use synod_reports::record::Verdict;
 
-use super::course::{Run, Step};
+use super::course::{Run, Step, last_word};
 use crate::check::jury::LAST_QUORUM_AUDIT;
 use crate::check::roster::Violation;
 use crate::ids::Node;
@@ -62,69 +62,81 @@ impl<J: Judge> Run<J> {
         let elections = ELECTIONS.saturating_mul(self.patience);
         let within = Span(election.0.saturating_mul(elections));
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
-        let sent = self.world.sent();
-        let auditor = self.world.observer().0.auditor(&sent);
+        let auditor = self.world.observer().0.auditor(&self.world.sent());
         let mut recovered = self.world.without_power(&all, auditor);
         let power = "all lost their power";
         self.in_fork(&mut recovered, (0, 0), power, World::come_back)
             .inspect_err(|_| self.tell_of_quorum(&all, within))?;
+        // Who knows that one quorum stalls must still hear that another has lost a write.
+        let mut failed = None;
         for quorum in self.world.quorums() {
-            let owed = self.world.owed(&quorum);
-            if owed == Owed::Nothing {
-                continue;
-            }
-            self.audits += 1;
-            let copy = recovered.left_alone(&quorum);
-            let is_up = copy.is_some();
-            let before = if is_up { recovered.bug() } else { (0, 0) };
-            let mut fork = copy.unwrap_or_else(|| {
-                let auditor = self.world.observer().0.auditor(&sent);
-                self.world.without_power(&quorum, auditor)
-            });
-            let alone = listed(&quorum);
-            let left = nobody_but(&quorum);
-            let answered = self.in_fork(&mut fork, before, &left, |fork| {
-                if !is_up {
-                    fork.come_back();
+            match self.audit_alone(&quorum, &recovered, within) {
+                Ok(()) => {}
+                Err(failure) if failure.class == Verdict::Safety => {
+                    failed = Some((quorum, failure));
+                    break;
                 }
-                let answered = fork.read_everything(within);
-                fork.close_clients();
-                answered
-            });
-            let answered = answered.inspect_err(|_| self.tell_of_quorum(&quorum, within))?;
-            if answered == Answered::OutOfEvents {
+                Err(failure) => failed = failed.or(Some((quorum, failure))),
+            }
+        }
+        let Some((quorum, failure)) = failed else {
+            return Ok(());
+        };
+        if failure.class != Verdict::Inconclusive {
+            self.tell_of_quorum(&quorum, within);
+        }
+        Err(failure)
+    }
+
+    /// Of those that have recovered, nobody but this quorum is left, and every key is read.
+    fn audit_alone(
+        &mut self,
+        quorum: &[Node],
+        recovered: &World<J::Auditor>,
+        within: Span,
+    ) -> Step {
+        let owed = self.world.owed(quorum);
+        if owed == Owed::Nothing {
+            return Ok(());
+        }
+        self.audits += 1;
+        let copy = recovered.left_alone(quorum);
+        let is_up = copy.is_some();
+        let before = if is_up { recovered.bug() } else { (0, 0) };
+        let mut fork = copy.unwrap_or_else(|| {
+            let auditor = self.world.observer().0.auditor(&self.world.sent());
+            self.world.without_power(quorum, auditor)
+        });
+        let answered = self.in_fork(&mut fork, before, &nobody_but(quorum), |fork| {
+            if !is_up {
+                fork.come_back();
+            }
+            let answered = fork.read_everything(within);
+            fork.close_clients();
+            answered
+        });
+        let alone = listed(quorum);
+        let failure = |class, message| Failure::new(class, LAST_QUORUM_AUDIT, message);
+        match last_word(fork.observer_mut(), &answered) {
+            Closing::Passed => {}
+            Closing::Failed(Violation { check, message }) => {
+                let message = format!("{alone} alone answered wrongly ({check}): {message}");
+                return Err(failure(Verdict::Safety, message));
+            }
+            Closing::Unknown { check, message } => {
+                let message = format!(
+                    "whether {alone} alone answered rightly is not known ({check}): {message}"
+                );
+                self.doubt
+                    .get_or_insert(failure(Verdict::Inconclusive, message));
+            }
+        }
+        match (answered?, owed) {
+            (Answered::OutOfEvents, _) => {
                 let message = format!("{alone} alone came to no end within a run's events");
-                return Err(Failure::new(
-                    Verdict::Inconclusive,
-                    LAST_QUORUM_AUDIT,
-                    message,
-                ));
+                Err(failure(Verdict::Inconclusive, message))
             }
-            let closing = fork
-                .observer()
-                .violation()
-                .map_or_else(|| fork.observer_mut().close(&[]), Closing::Failed);
-            match closing {
-                Closing::Passed => {}
-                Closing::Failed(Violation { check, message }) => {
-                    self.tell_of_quorum(&quorum, within);
-                    return Err(Failure::new(
-                        Verdict::Safety,
-                        LAST_QUORUM_AUDIT,
-                        format!("{alone} alone answered wrongly ({check}): {message}"),
-                    ));
-                }
-                Closing::Unknown { check, message } => {
-                    let message = format!(
-                        "whether {alone} alone answered rightly is not known ({check}): {message}"
-                    );
-                    self.doubt.get_or_insert_with(|| {
-                        Failure::new(Verdict::Inconclusive, LAST_QUORUM_AUDIT, message)
-                    });
-                }
-            }
-            if let (Answered::TooFew(lacks), Owed::Answers) = (answered, owed) {
-                self.tell_of_quorum(&quorum, within);
+            (Answered::TooFew(lacks), Owed::Answers) => {
                 let lacks = if lacks.is_empty() {
                     "all of them are up, and none says what it lacks".to_owned()
                 } else {
@@ -132,10 +144,10 @@ impl<J: Judge> Run<J> {
                 };
                 let message =
                     format!("{alone} alone could not answer every read within {within}: {lacks}");
-                return Err(Failure::new(Verdict::Liveness, LAST_QUORUM_AUDIT, message));
+                Err(failure(Verdict::Liveness, message))
             }
+            _ => Ok(()),
         }
-        Ok(())
     }
 
     /// What this quorum did when it was left alone, as the story of the run, if there is somebody who
@@ -169,5 +181,6 @@ impl<J: Judge> Run<J> {
             fork.read_everything(within);
         });
         self.world.observer_mut().1 = fork.observer_mut().1.take();
+        fork.forget_the_torn();
     }
 }

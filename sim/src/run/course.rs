@@ -147,6 +147,16 @@ pub(super) struct Run<J: Judge> {
 /// The run goes on, or it is over.
 pub(super) type Step = Result<(), Failure>;
 
+/// What the judge of a fork says of all that it saw, also where a panic has ended it: a lost write
+/// weighs more. A broken contract weighs as much, and came first.
+pub(super) fn last_word<T>(judge: &mut impl Judge, came: &Result<T, Failure>) -> Closing {
+    match (came, judge.violation()) {
+        (Err(failure), _) if failure.class == Verdict::Safety => Closing::Passed,
+        (_, Some(violation)) => Closing::Failed(violation),
+        (_, None) => judge.close(&[]),
+    }
+}
+
 impl<J: Judge> Run<J> {
     pub(super) fn new(plan: Arc<Plan>, shows: bool, world: Observed<J>, jury: Jury) -> Self {
         Self {

@@ -3,7 +3,7 @@
 
 use synod_reports::record::Verdict;
 
-use super::course::{Run, Step};
+use super::course::{Run, Step, last_word};
 use crate::check::jury::FENCING_AUDIT;
 use crate::check::roster::Violation;
 use crate::time::Span;
@@ -44,17 +44,13 @@ impl<J: Judge> Run<J> {
             fork.observer_mut().0.judge_clients();
             hear_out(fork, pledge, trial, within);
         });
-        let ended = came.map(|()| {
-            let judge = &mut fork.observer_mut().0;
-            let violation = judge.violation();
-            violation.map_or_else(|| judge.close(&[]), Closing::Failed)
-        });
-        if matches!(ended, Err(_) | Ok(Closing::Failed(_))) {
+        let closing = last_word(&mut fork.observer_mut().0, &came);
+        if came.is_err() || matches!(closing, Closing::Failed(_)) {
             // The story of the failure is the fork's.
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
-        match ended? {
-            Closing::Passed => Ok(()),
+        match closing {
+            Closing::Passed => came,
             Closing::Unknown { check, message } => {
                 let message = format!(
                     "{pledged}, and whether that kept others out is not known ({check}): {message}"
@@ -62,7 +58,7 @@ impl<J: Judge> Run<J> {
                 self.doubt.get_or_insert_with(|| {
                     Failure::new(Verdict::Inconclusive, FENCING_AUDIT, message)
                 });
-                Ok(())
+                came
             }
             Closing::Failed(Violation { check, message }) => {
                 let message = if fork.let_through() {
