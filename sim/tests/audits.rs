@@ -146,6 +146,27 @@ struct AilingProcess {
     was_asked: bool,
 }
 
+/// Nothing shows a lost put before the history is closed.
+struct WithoutPlaces;
+
+impl Dialect for WithoutPlaces {
+    fn register(&self, nonce: u64) -> Option<Bytes> {
+        Synod.dialect().register(nonce)
+    }
+
+    fn request(&self, session: Session, sequence: u64, below: u64, call: &Call) -> Bytes {
+        Synod.dialect().request(session, sequence, below, call)
+    }
+
+    fn reply(&self, bytes: &[u8]) -> Option<Answer> {
+        let mut answer = Synod.dialect().reply(bytes)?;
+        if let Answer::Done { place, .. } = &mut answer {
+            *place = None;
+        }
+        Some(answer)
+    }
+}
+
 impl Subject for Ailing {
     fn name(&self) -> &'static str {
         "ailing"
@@ -165,7 +186,7 @@ impl Subject for Ailing {
     }
 
     fn dialect(&self) -> &'static dyn Dialect {
-        Synod.dialect()
+        &WithoutPlaces
     }
 
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
@@ -212,7 +233,7 @@ impl Process for AilingProcess {
 fn hides_no_lost_write(subject: &'static Ailing, replicas: u8, ailment: Verdict) {
     let text = format!(
         "format = 1\ntitle = \"t\"\nwhy = \"w\"\ncluster.replicas = {replicas}\n\
-         disk.sync = \"30ms\"\nworkload.keys = 4"
+         disk.sync = \"30ms\"\nworkload.mix.put = 1"
     );
     let scenario = parse("x", &text, &[], &names()).expect("it is a scenario");
     let verdict = |seed, bug: Option<&str>| {
