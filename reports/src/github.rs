@@ -1,7 +1,6 @@
 //! What GitHub shows of a sweep beside a change: annotations on the files of the scenarios that
 //! failed. They are workflow commands, which a step prints ("Workflow commands for GitHub Actions").
 
-use crate::known::is_among;
 use crate::summary::{Failure, Summary};
 use crate::text::vacuity;
 
@@ -12,7 +11,7 @@ const MOST: usize = 10;
 /// if it has one there.
 #[must_use]
 pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) -> Vec<String> {
-    let is_new = |failure: &&Failure| !is_among(&summary.known, failure, &failure.scenario);
+    let is_new = |failure: &&Failure| !failure.is_among(&summary.known, &failure.scenario);
     let failures = summary.failures.iter().filter(is_new).map(|failure| {
         let file = file_of(&failure.scenario).map_or_else(String::new, |file| {
             format!("file={},line=1,", property(&file))

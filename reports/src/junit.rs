@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::escape::escape;
-use crate::known::is_among;
 use crate::summary::{Failure, ScenarioTotals, Summary};
 use crate::table::count;
 use crate::text::vacuity;
@@ -112,7 +111,7 @@ fn outcome<'a>(
             |failure: &'a Failure| Some((failure, *totals.failures.get(&failure.fingerprint)?));
         failures.iter().filter_map(its).collect()
     };
-    let is_known = |(failure, _): &(&Failure, u64)| is_among(&summary.known, failure, scenario);
+    let is_known = |(failure, _): &(&Failure, u64)| failure.is_among(&summary.known, scenario);
     let (known, failures): (Vec<_>, Vec<_>) = of(&summary.failures).into_iter().partition(is_known);
     let undecided = of(&summary.undecided);
     let element = match (failures.is_empty(), undecided.is_empty()) {

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 
 use crate::record::Verdict;
-use crate::summary::Failure;
 
 /// A known failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -24,12 +23,6 @@ pub struct Known {
     pub runs: u64,
 }
 
-/// Whether one of these is that failure, in that scenario.
-#[must_use]
-pub fn is_among(known: &[Known], failure: &Failure, scenario: &str) -> bool {
-    known.iter().any(|known| known.is(failure, scenario))
-}
-
 /// Whether this ends in a hash, as a fingerprint does and a check's name does not.
 #[must_use]
 pub fn is_fingerprint(text: &str) -> bool {
@@ -38,16 +31,16 @@ pub fn is_fingerprint(text: &str) -> bool {
 }
 
 impl Known {
-    /// Whether it is that failure, in that scenario.
+    /// Whether it is that failure, of the verdict of that name, in that scenario.
     #[must_use]
-    pub fn is(&self, failure: &Failure, scenario: &str) -> bool {
-        let fingerprint = failure.fingerprint.as_str();
+    pub fn is(&self, fingerprint: &str, class: &str, scenario: &str) -> bool {
         if self.scenarios.is_empty() {
             return self.fingerprint == fingerprint;
         }
-        // An audit finds stalls and lost writes under one name, and who knows of the first does not mean the second.
+        // An audit finds stalls and lost writes under one name, and who knows of the first does
+        // not mean the second.
         let check = fingerprint.rsplit_once('-').map(|(check, _)| check);
-        let check = check.filter(|_| failure.class != Verdict::Safety.name());
+        let check = check.filter(|_| class != Verdict::Safety.name());
         self.scenarios.iter().any(|own| own == scenario)
             && [Some(fingerprint), check].contains(&Some(&self.fingerprint))
     }
@@ -96,32 +89,19 @@ mod tests {
         }
     }
 
-    fn failure(class: Verdict, check: &str) -> Failure {
-        Failure {
-            fingerprint: format!("{check}-1b9c2d05"),
-            class: class.name().to_owned(),
-            check: check.to_owned(),
-            message: String::new(),
-            scenario: "first".to_owned(),
-            seed: 0,
-            count: 1,
-            repro: None,
-        }
-    }
-
     #[test]
     fn a_whole_check_is_known_in_the_scenarios_that_are_named_and_never_in_all() {
-        let slow = failure(Verdict::Liveness, "recovery-time");
-        assert!(known("recovery-time", &["slow"]).is(&slow, "slow"));
-        assert!(!known("recovery-time", &["slow"]).is(&slow, "weather"));
-        assert!(!known("progress", &["slow"]).is(&slow, "slow"));
-        assert!(!known("recovery-time", &[]).is(&slow, "slow"));
+        let slow = "recovery-time-1b9c2d05";
+        assert!(known("recovery-time", &["slow"]).is(slow, "liveness", "slow"));
+        assert!(!known("recovery-time", &["slow"]).is(slow, "liveness", "weather"));
+        assert!(!known("progress", &["slow"]).is(slow, "liveness", "slow"));
+        assert!(!known("recovery-time", &[]).is(slow, "liveness", "slow"));
     }
 
     #[test]
     fn a_lost_write_is_known_by_its_fingerprint_alone() {
-        let lost = failure(Verdict::Safety, "last-quorum-audit");
-        assert!(!known("last-quorum-audit", &["slow"]).is(&lost, "slow"));
-        assert!(known(&lost.fingerprint, &["slow"]).is(&lost, "slow"));
+        let lost = "last-quorum-audit-1b9c2d05";
+        assert!(!known("last-quorum-audit", &["slow"]).is(lost, "safety", "slow"));
+        assert!(known(lost, &["slow"]).is(lost, "safety", "slow"));
     }
 }

@@ -92,6 +92,16 @@ pub struct Failure {
     pub repro: Option<String>,
 }
 
+impl Failure {
+    /// Whether one of these is this failure, in that scenario.
+    #[must_use]
+    pub fn is_among(&self, known: &[Known], scenario: &str) -> bool {
+        known
+            .iter()
+            .any(|known| known.is(&self.fingerprint, &self.class, scenario))
+    }
+}
+
 /// Something that had to happen and never did.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -12,7 +12,7 @@ use crate::counts::entry;
 use crate::coverage::Reached;
 use crate::fingerprint::fingerprint;
 use crate::interval::upper95;
-use crate::known::{Known, is_among};
+use crate::known::Known;
 use crate::line::ResultLine;
 use crate::pace::Pace;
 use crate::record::{Costs, Deliveries, Operations, RunRecord, Verdict};
@@ -260,12 +260,13 @@ impl Tally {
         let record = &line.record;
         let new = failure_of(record);
         if let Some(known) = self.known.iter_mut().find(|known| {
-            known.is(&new, &record.scenario) && record.verdict != Verdict::Nondeterministic
+            known.is(&new.fingerprint, &new.class, &record.scenario)
+                && record.verdict != Verdict::Nondeterministic
         }) {
             known.runs += 1;
         }
         let failure = count_failure(&mut self.failures, record);
-        let is_known = |scenario| is_among(&self.known, &new, scenario);
+        let is_known = |scenario| new.is_among(&self.known, scenario);
         let is_first =
             failure.count == 1 || is_known(&failure.scenario) && !is_known(&record.scenario);
         if is_first {
@@ -302,7 +303,9 @@ impl Tally {
             let totals = entry(&mut scenarios, &failure.scenario);
             totals.failed += failure.count;
             *entry(&mut totals.failures, &failure.fingerprint) += failure.count;
-            let is_it = |known: &&mut Known| known.is(&failure, &failure.scenario);
+            let is_it = |known: &&mut Known| {
+                known.is(&failure.fingerprint, &failure.class, &failure.scenario)
+            };
             if let Some(known) = known.iter_mut().find(is_it) {
                 known.runs += failure.count;
             }

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use synod_reports::known::{Known, is_among};
+use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Demand, Ending, FORMAT, Failure, Summary, Vacuity};
 use synod_reports::table::count;
@@ -113,7 +113,7 @@ impl RunInfo {
     /// Whether this failure was known when the sweep began.
     #[must_use]
     pub fn is_known(&self, failure: &Failure) -> bool {
-        is_among(&self.known, failure, &failure.scenario)
+        failure.is_among(&self.known, &failure.scenario)
     }
 
     /// What these runs of it come to.

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use synod_reports::known::{Known, is_among};
+use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_reports::tally::failure_of;
@@ -59,7 +59,7 @@ impl Trials<'_, '_> {
             while let Some((mut line, cpu_ns)) = order.pop() {
                 let record = &mut line.record;
                 if record.verdict.is_failure()
-                    && is_among(self.known, &failure_of(record), &record.scenario)
+                    && failure_of(record).is_among(self.known, &record.scenario)
                 {
                     record.verdict = Verdict::Excused;
                 }
