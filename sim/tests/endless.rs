@@ -7,8 +7,8 @@ use std::process::{Command, ExitCode, Stdio};
 use synod_sim::prelude::*;
 use synod_sim::subject::abd::Abd;
 
-/// As the engine that is built in, but each boot prints what is no text and no line, and r2 of three is caught in
-/// its twentieth step.
+/// As the engine that is built in, but each boot prints what a worker might say, and what is no
+/// text and no line; and r2 of three is caught in its twentieth step.
 struct Endless;
 
 struct Caught {
@@ -19,6 +19,8 @@ struct Caught {
 impl Process for Caught {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         if matches!(input, Input::Boot { .. }) {
+            println!("fail \"it boots\"");
+            eprintln!("it has booted");
             std::io::stdout().write_all(b"\xff").expect("it is heard");
             std::io::stderr().write_all(b"\xff").expect("it is heard");
         }

@@ -306,6 +306,7 @@ impl Lane<'_> {
 mod tests {
     use super::*;
     use crate::sweep::settings::Keep;
+    use crate::sweep::worker::MARK;
 
     /// A worker in a few lines of shell: it speaks the protocol, and does what `case` says about a
     /// number.
@@ -318,7 +319,7 @@ mod tests {
         let done = format!(r#"{{"number":'$n',"cpu_ns":0,"line":{record}}}"#);
         let script = format!(
             "read settings; while read item; do n=${{item#*:}}; n=${{n%%,*}}; \
-             echo \"start $n $n s\"; case $n in {case} esac; echo 'done {done}'; done"
+             echo \"{MARK}start $n $n s\"; case $n in {case} esac; echo '{MARK}done {done}'; done"
         );
         Place::Children("/bin/sh".into(), vec!["-c".to_owned(), script])
     }

@@ -3,7 +3,8 @@
 //! Its standard input holds the settings as a line of JSON, then a line for each [`Item`]. On
 //! standard output it says `start NUMBER SEED SCENARIO` before a run can go wrong, then `done` with
 //! the [`Report`](crate::sweep::job::Report) as JSON, or `fail` with the reason as a JSON string
-//! when there is no such run. When its input ends, it ends, whatever it is doing.
+//! when there is no such run. Each of these lines begins with [`MARK`]: others are what a subject
+//! prints. When its input ends, it ends, whatever it is doing.
 
 use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
@@ -18,6 +19,9 @@ use crate::sweep::settings::{Item, Settings, Target};
 use crate::sweep::shelf;
 use crate::sweep::source::Source;
 use crate::vigil;
+
+/// How the lines begin that a worker says itself.
+pub const MARK: &str = "synod-worker ";
 
 /// A line that a worker says.
 #[derive(Clone, PartialEq, Debug)]
@@ -41,7 +45,7 @@ impl Said {
     /// Reads a line; none when it is not one of the worker's, but something that a subject printed.
     #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
-        let (word, rest) = line.split_once(' ')?;
+        let (word, rest) = line.strip_prefix(MARK)?.split_once(' ')?;
         match word {
             "start" => {
                 let mut parts = rest.splitn(3, ' ');
@@ -174,7 +178,7 @@ fn json<T: serde::Serialize>(value: &T) -> String {
 /// nothing left to do.
 fn say(word: &str, rest: &str) {
     let mut out = std::io::stdout().lock();
-    if writeln!(out, "\n{word} {rest}")
+    if writeln!(out, "\n{MARK}{word} {rest}")
         .and_then(|()| out.flush())
         .is_err()
     {
@@ -195,14 +199,16 @@ mod tests {
             seed: 9,
             scenario: "safety/a b".to_owned(),
         };
-        assert_eq!(Said::parse("start 3 9 safety/a b"), Some(start));
+        let marked = |line: &str| Said::parse(&format!("{MARK}{line}"));
+        assert_eq!(marked("start 3 9 safety/a b"), Some(start));
+        assert_eq!(Said::parse("start 3 9 safety/a b"), None);
         let report = Report::new(3, lost::line("a", 9, lost::CRASH, "gone".to_owned()));
         assert_eq!(
-            Said::parse(&format!("done {}", json(&report))),
+            marked(&format!("done {}", json(&report))),
             Some(Said::Done(Box::new(report)))
         );
         assert_eq!(
-            Said::parse(r#"fail "no \"x\"""#),
+            marked(r#"fail "no \"x\"""#),
             Some(Said::Fail("no \"x\"".to_owned()))
         );
         for noise in [
@@ -213,7 +219,7 @@ mod tests {
             "done {",
             "starting 1 2 3",
         ] {
-            assert_eq!(Said::parse(noise), None, "{noise}");
+            assert_eq!(marked(noise), None, "{noise}");
         }
     }
 }
