@@ -77,18 +77,20 @@ fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let is_command = words
         .first()
-        .is_some_and(|word| ["sweep", "worker"].contains(&&word[..]));
+        .is_some_and(|word| ["sweep", "replay", "worker"].contains(&&word[..]));
     if is_command {
         return synod_sim::cli::main_with(&[&Endless]);
     }
     if words.iter().any(|word| word == "--list") {
         println!("an_endless_step_is_named: test");
         println!("what_is_printed_disturbs_nobody: test");
+        println!("a_replay_shows_what_is_printed: test");
         return ExitCode::SUCCESS;
     }
     an_endless_step_is_named();
     what_is_printed_disturbs_nobody();
-    println!("test result: ok. 2 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out");
+    a_replay_shows_what_is_printed();
+    println!("test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out");
     ExitCode::SUCCESS
 }
 
@@ -103,6 +105,7 @@ fn swept(scenario: &str) -> (Option<i32>, String) {
         .stdin(Stdio::null())
         .output()
         .expect("it starts");
+    assert!(!String::from_utf8_lossy(&swept.stderr).contains("boot"));
     let said = String::from_utf8_lossy(&swept.stdout);
     (swept.status.code(), said.into_owned())
 }
@@ -122,4 +125,24 @@ fn an_endless_step_is_named() {
 fn what_is_printed_disturbs_nobody() {
     let (status, said) = swept("safety/weather-5");
     assert_eq!(status, Some(0), "{said}");
+}
+
+fn a_replay_shows_what_is_printed() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let replayed = Command::new(std::env::current_exe().expect("this program"))
+        .args([
+            "replay",
+            "safety/weather-5",
+            "--seed",
+            "7",
+            "--format",
+            "json",
+        ])
+        .current_dir(folder.path())
+        .output()
+        .expect("it starts");
+    let shown = String::from_utf8_lossy(&replayed.stderr);
+    let boots = ["it boots", "it has booted"].map(|words| shown.matches(words).count());
+    assert!(boots[0] >= 5 && boots[0] == boots[1], "{shown}");
+    serde_json::from_slice::<serde_json::Value>(&replayed.stdout).expect("nothing is in between");
 }

@@ -92,7 +92,13 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
     } else {
         Keep::Story
     };
-    let replayed = match replayed(&arguments.which, &arguments.run, &arguments.work, keep) {
+    let replayed = match made_again(
+        &arguments.which,
+        &arguments.run,
+        &arguments.work,
+        keep,
+        true,
+    ) {
         Ok(replayed) => replayed,
         Err(failed) => return failed.told(),
     };
@@ -219,7 +225,18 @@ pub fn replayed(
     work: &WorkOptions,
     keep: Keep,
 ) -> Result<Replayed, Failed> {
+    made_again(which, options, work, keep, false)
+}
+
+fn made_again(
+    which: &Which,
+    options: &RunOptions,
+    work: &WorkOptions,
+    keep: Keep,
+    shows_printed: bool,
+) -> Result<Replayed, Failed> {
     let (mut settings, mut source, target) = which.found(options)?;
+    settings.shows_printed = shows_printed;
     settings.length = length::length(&source.plan(&target)?.plan.end);
     let mut place = work.place(source.as_mut()).map_err(Broken)?;
     // In this process nobody would ask whether to go on until the run is over.

@@ -25,7 +25,7 @@ pub enum Heard {
     Said(Said),
     /// Its output is closed.
     Gone,
-    /// Nothing came for a moment, or noise.
+    /// Nothing came for a moment.
     Nothing,
 }
 
@@ -39,9 +39,10 @@ const WORDS_MAX: usize = 20;
 pub struct Child {
     process: std::process::Child,
     stdin: Option<ChildStdin>,
-    lines: Receiver<String>,
+    said: Receiver<Said>,
     words: Arc<Mutex<Words>>,
     listener: Option<std::thread::JoinHandle<()>>,
+    shows_printed: bool,
     /// When its current run began, on the wall clock and by the worker's CPU time.
     began: (Instant, Option<Duration>),
 }
@@ -93,12 +94,21 @@ impl Child {
             command.process_group(0);
         }
         let mut process = command.spawn()?;
-        let (sender, lines) = mpsc::channel();
+        let shows_printed = settings.shows_printed;
+        let printed = move |line: &str| {
+            if shows_printed {
+                // Who does not read it has no use for it.
+                let _ = writeln!(std::io::stderr(), "{line}");
+            }
+        };
+        let (sender, said) = mpsc::channel();
         let stdout = process.stdout.take().expect("it was asked for");
         std::thread::spawn(move || {
             for line in lines_of(stdout) {
-                if sender.send(line).is_err() {
-                    return;
+                match Said::parse(&line).map(|said| sender.send(said)) {
+                    None => printed(&line),
+                    Some(Ok(())) => {}
+                    Some(Err(_)) => return,
                 }
             }
         });
@@ -114,6 +124,7 @@ impl Child {
                     words.step = Some(step.to_owned());
                     continue;
                 }
+                printed(&line);
                 words.refused |= is_refusal(&line);
                 if words.last.len() == WORDS_MAX {
                     words.last.pop_front();
@@ -125,9 +136,10 @@ impl Child {
             stdin: process.stdin.take(),
             began: (Instant::now(), cpu_of(process.id())),
             process,
-            lines,
+            said,
             words,
             listener: Some(listener),
+            shows_printed,
         };
         // A worker that is already dead is noticed at the first hearing.
         let _ = child.write(settings);
@@ -153,10 +165,10 @@ impl Child {
         }
     }
 
-    /// The next line, waiting a moment for it.
+    /// What it says next, waiting a moment for it.
     pub fn hear(&self) -> Heard {
-        match self.lines.recv_timeout(Duration::from_millis(100)) {
-            Ok(line) => Said::parse(&line).map_or(Heard::Nothing, Heard::Said),
+        match self.said.recv_timeout(Duration::from_millis(100)) {
+            Ok(said) => Heard::Said(said),
             Err(RecvTimeoutError::Timeout) => Heard::Nothing,
             Err(RecvTimeoutError::Disconnected) => Heard::Gone,
         }
@@ -165,13 +177,21 @@ impl Child {
     /// Ends a worker that has nothing to do.
     pub fn finish(&mut self) {
         self.stdin = None;
-        let _ = self.process.wait();
+        self.wait();
     }
 
     /// Ends a worker, whatever it is doing.
     pub fn kill(&mut self) {
         let _ = self.process.kill();
+        self.wait();
+    }
+
+    /// Until it has ended, and all is shown that is to be.
+    fn wait(&mut self) {
         let _ = self.process.wait();
+        if let Some(listener) = self.listener.take_if(|_| self.shows_printed) {
+            let _ = listener.join();
+        }
     }
 
     /// A run begins.

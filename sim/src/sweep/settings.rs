@@ -109,6 +109,9 @@ pub struct Settings {
     /// Runs of this seed are made twice, too.
     #[serde(default)]
     pub verify_seed: Option<u64>,
+    /// What a subject prints in a worker is shown on standard error.
+    #[serde(skip)]
+    pub shows_printed: bool,
 }
 
 impl Settings {
