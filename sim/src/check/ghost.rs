@@ -403,6 +403,7 @@ impl Ghost {
             | Fact::FellBack
             | Fact::Resumed
             | Fact::FoundDamage(_)
+            | Fact::Decided { .. }
             | Fact::Installed { .. }
             | Fact::Executed { .. } => Ok(()),
         }

@@ -1,5 +1,6 @@
 //! The applied prefix: in each boot a replica applies slots one after the other without a gap, from
 //! 0, from a slot that it recovered or from a snapshot, and whoever has applied the same slots has the same state.
+//! One that tells how far the log is decided applies no further.
 
 use crate::check::checker::Checker;
 use crate::check::chunked::Chunked;
@@ -15,6 +16,8 @@ struct Applier {
     next: Option<u64>,
     /// The first slot that recovery did not take for chosen.
     recovered: u64,
+    /// The most that it has told to be decided; none when it does not tell.
+    decided: Option<u64>,
 }
 
 /// The first digest that was reported after a slot.
@@ -50,6 +53,10 @@ impl Checker for Prefix {
             Signal::Fact(node, Fact::Recovered { chosen_below, .. }) => {
                 of_node(&mut self.nodes, node)?.recovered = *chosen_below
             }
+            Signal::Fact(node, Fact::Decided { below }) => {
+                let applier = of_node(&mut self.nodes, node)?;
+                applier.decided = applier.decided.max(Some(*below));
+            }
             Signal::Fact(node, Fact::Applied { slot, state, .. }) => {
                 return self.applied(node, *slot, *state);
             }
@@ -81,6 +88,11 @@ impl Prefix {
     fn applied(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
         let applier = of_node(&mut self.nodes, node)?;
         self.checked += 1;
+        if let Some(below) = applier.decided.filter(|below| *below <= slot) {
+            return Err(format!(
+                "{node} applies slot {slot}, and knows only those below {below} to be decided"
+            ));
+        }
         match applier.next {
             Some(next) if slot != next => {
                 return Err(format!(
@@ -208,6 +220,23 @@ mod tests {
                 ),
             )
             .unwrap_err();
+    }
+
+    #[test]
+    fn who_tells_what_is_decided_applies_no_further() {
+        let (ghost, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+        let mut tell = |node, fact| prefix.hear(&ghost, &Signal::Fact(Node(node), &fact));
+        let (value, state) = (1, 1);
+        let applied = |slot| Fact::Applied { slot, value, state };
+        tell(0, Fact::Decided { below: 1 }).unwrap();
+        tell(0, Fact::Decided { below: 0 }).unwrap();
+        for (node, slot) in [(0, 0), (1, 0), (1, 1)] {
+            tell(node, applied(slot)).unwrap();
+        }
+        assert_eq!(
+            tell(0, applied(1)).unwrap_err(),
+            "r1 applies slot 1, and knows only those below 1 to be decided"
+        );
     }
 
     #[test]

@@ -68,7 +68,7 @@ impl Hears {
     pub const VOTED: Self = Self(64);
     /// `Fact` of a slot that is chosen.
     pub const CHOSEN: Self = Self(128);
-    /// `Fact` of a slot that was applied, or of a snapshot that was installed.
+    /// `Fact` of slots that are decided, of one that was applied, or of a snapshot that was installed.
     pub const APPLIED: Self = Self(256);
     /// `Fact` of an operation that was executed.
     pub const EXECUTED: Self = Self(512);
@@ -161,7 +161,9 @@ impl Signal<'_> {
                 | Fact::Repaired { .. } => Hears::BALLOTS,
                 Fact::Voted { .. } => Hears::VOTED,
                 Fact::Chosen { .. } => Hears::CHOSEN,
-                Fact::Applied { .. } | Fact::Installed { .. } => Hears::APPLIED,
+                Fact::Decided { .. } | Fact::Applied { .. } | Fact::Installed { .. } => {
+                    Hears::APPLIED
+                }
                 Fact::Executed { .. } => Hears::EXECUTED,
             },
             Self::Durable(..) => Hears::MEDIA,

@@ -213,6 +213,7 @@ const fn kind_of(fact: &Fact) -> (&'static str, Option<u64>) {
         Fact::Led(_) => ("leads", None),
         Fact::SteppedDown(_) => ("leads no more", None),
         Fact::Chosen { slot, .. } => ("knows chosen", Some(slot)),
+        Fact::Decided { below } => ("knows chosen", below.checked_sub(1)),
         Fact::Applied { slot, .. } => ("applies", Some(slot)),
         Fact::Installed { below, .. } => ("installs", below.checked_sub(1)),
         Fact::FellBack => ("falls back", None),

@@ -188,7 +188,8 @@ pub enum Facts {
     /// None.
     #[default]
     Nothing,
-    /// What it applied, and the snapshots that it went on from, its own too.
+    /// What it applied, the snapshots that it went on from, its own too, and if it likes how far it
+    /// knows the log to be decided.
     Applied,
     /// All that there are.
     All,

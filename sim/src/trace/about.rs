@@ -173,7 +173,9 @@ fn slot_of(fact: &Fact) -> Option<u64> {
         | Fact::Chosen { slot, .. }
         | Fact::Applied { slot, .. }
         | Fact::Executed { slot, .. } => Some(slot),
-        Fact::Installed { below, .. } | Fact::Repaired { below, .. } => below.checked_sub(1),
+        Fact::Decided { below } | Fact::Installed { below, .. } | Fact::Repaired { below, .. } => {
+            below.checked_sub(1)
+        }
         Fact::Recovered { .. }
         | Fact::FellBack
         | Fact::Resumed
@@ -195,7 +197,7 @@ const fn kind_of(fact: &Fact) -> &'static str {
         Fact::Campaigned(_) => "campaigns",
         Fact::Led(_) => "leads",
         Fact::SteppedDown(_) => "steps-down",
-        Fact::Chosen { .. } => "learns",
+        Fact::Chosen { .. } | Fact::Decided { .. } => "learns",
         Fact::Applied { .. } => "applies",
         Fact::Installed { .. } => "installs",
         Fact::FellBack => "falls-back",
@@ -221,6 +223,7 @@ const fn ballot_of(fact: &Fact) -> Option<BallotPair> {
         | Fact::FoundDamage(_)
         | Fact::Repairs { .. }
         | Fact::Chosen { .. }
+        | Fact::Decided { .. }
         | Fact::Applied { .. }
         | Fact::Installed { .. }
         | Fact::Executed { .. } => None,

@@ -88,6 +88,12 @@ pub enum Fact {
         /// `value_hash` of the value.
         value: u64,
     },
+    /// All slots below are decided, whatever is in them: Raft's commit index. Who has told that in
+    /// a boot tells it from then on of each slot before applying it.
+    Decided {
+        /// The first slot that is not known to be.
+        below: u64,
+    },
     /// A slot was applied. Whoever tells what is executed has told before what was executed in it.
     Applied {
         /// The slot.

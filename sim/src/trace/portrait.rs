@@ -151,6 +151,7 @@ impl Portrait {
             Fact::Led(ballot) => self.role = Some((Role::Leads, ballot)),
             Fact::SteppedDown(_) => self.role = None,
             Fact::Chosen { slot, .. } => self.chosen = self.chosen.max(Some(slot)),
+            Fact::Decided { below } => self.chosen = self.chosen.max(below.checked_sub(1)),
             Fact::Applied { slot, .. } => self.applied = self.applied.max(Some(slot)),
             Fact::Installed { below, .. } => {
                 self.applied = self.applied.max(below.checked_sub(1));

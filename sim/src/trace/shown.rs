@@ -64,6 +64,7 @@ impl fmt::Display for Shown<&Fact> {
             Fact::Led(ballot) => write!(f, "leads at {}", Shown(ballot)),
             Fact::SteppedDown(ballot) => write!(f, "leads no more at {}", Shown(ballot)),
             Fact::Chosen { slot, value } => write!(f, "knows that slot {slot} is {}", Shown(value)),
+            Fact::Decided { below } => write!(f, "knows that all slots below {below} are decided"),
             Fact::Applied { slot, value, state } => write!(
                 f,
                 "applies slot {slot}, {}, and is in state {}",

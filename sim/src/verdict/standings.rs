@@ -93,7 +93,10 @@ impl Standings {
     pub fn on(&mut self, event: &Event<'_>) -> bool {
         match event {
             Event::Fact { node, fact } => {
-                self.told |= !matches!(fact, Fact::Applied { .. } | Fact::Installed { .. });
+                self.told |= !matches!(
+                    fact,
+                    Fact::Decided { .. } | Fact::Applied { .. } | Fact::Installed { .. }
+                );
                 self.says(*node, fact)
             }
             Event::Delivered { .. } | Event::Sent { .. } => false,
@@ -170,6 +173,7 @@ impl Standings {
             }
             Fact::Voted { .. }
             | Fact::Chosen { .. }
+            | Fact::Decided { .. }
             | Fact::FellBack
             | Fact::Resumed
             | Fact::FoundDamage(_)

@@ -49,6 +49,7 @@ impl<O: Observer> World<O> {
                 }
                 Fact::Campaigned(_) => self.campaigns += 1,
                 Fact::Chosen { slot, .. } => self.chosen = self.chosen.max(slot + 1),
+                Fact::Decided { below } => self.chosen = self.chosen.max(*below),
                 Fact::Applied { slot, .. } => {
                     self.applied[node] = self.applied[node].max(slot + 1);
                     // Some engines say no more than this of what is chosen.
@@ -98,6 +99,17 @@ mod tests {
             lacks.len() == 1 && lacks[0].starts_with("r2 has applied"),
             "{lacks:?}"
         );
+    }
+
+    #[test]
+    fn what_somebody_takes_for_decided_is_owed_by_all() {
+        let mut world = testing::world(testing::plan(3), ());
+        world.run_until(crate::time::Instant(100_000_000));
+        world.facts.push(Fact::Decided { below: 1000 });
+        world.tell_facts(0);
+        let lacks = world.behind(&[Node(0), Node(1)]);
+        let owes = |lack: &String| lack.ends_with("of 1000 slots");
+        assert!(lacks.len() == 2 && lacks.iter().all(owes), "{lacks:?}");
     }
 
     /// How often a replica comes by a milestone that votes in slot 1000, and then says this.
