@@ -43,10 +43,11 @@ const RESERVED: [&str; 9] = [
 ];
 
 /// The files, and what they hold.
-const FILES: [(&str, &str); 7] = [
+const FILES: [(&str, &str); 8] = [
     ("Cargo.toml", include_str!("harness/manifest.toml")),
     ("README.md", include_str!("harness/guide.md")),
     (".gitignore", "/target\n"),
+    ("clippy.toml", include_str!("harness/bans.toml")),
     ("src/main.rs", include_str!("harness/main.rs")),
     ("src/engine.rs", include_str!("harness/engine.rs")),
     (

@@ -64,7 +64,8 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
         return one(
             Who::Nondeterminism,
             "the same run came out in two ways: look for what the simulator does not decide, like \
-             hash maps, threads, clocks and addresses",
+             hash maps, threads, clocks and addresses; `cargo clippy` names such calls, with the \
+             clippy.toml that `new-harness` writes",
         );
     }
     if check == HARNESS {
