@@ -170,6 +170,12 @@ mod tests {
     impl<const RIGHT: bool> ReplicatedLog for Copied<RIGHT> {
         const NAME: &'static str = "copied";
         const KINDS: &'static [&'static str] = &["accept"];
+        const PATIENCE: u32 = 3;
+        const HAS_LEADER: bool = false;
+
+        fn quorums(_: &Setup) -> Vec<Vec<Node>> {
+            vec![vec![Node(0)]]
+        }
 
         fn start(start: &Start, _: &[u8], _: &mut Host) -> Self {
             let others = (1..start.setup.replicas).map(Node);
@@ -249,6 +255,20 @@ mod tests {
             let wrong = record(&Served::<Copied<false>>::SUBJECT, &[check]);
             assert_eq!(wrong.check.as_deref(), Some(check), "{:?}", wrong.message);
         }
+    }
+
+    #[test]
+    fn what_it_declares_is_the_subjects() {
+        let subject = Served::<Copied<true>>::SUBJECT;
+        let setup = Setup {
+            cluster: 1,
+            replicas: 3,
+            knobs: crate::plan::Knobs::default(),
+            bug: None,
+            probe: crate::subject::process::ProbeLevel::Full,
+        };
+        assert_eq!(subject.quorums(&setup), [[Node(0)]]);
+        assert_eq!((subject.patience(), subject.has_leader()), (3, false));
     }
 
     #[test]
