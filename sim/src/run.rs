@@ -317,6 +317,7 @@ impl<J: Judge> Run<J> {
         let shows = subject.tells_facts() == Facts::All && subject.shows_media();
         Self {
             patience: spec.patience_for(subject),
+            budget: spec.plan.budget,
             ..Self::new(plan, shows, world, spec.jury.clone())
         }
     }
@@ -345,9 +346,8 @@ impl<J: Judge> Run<J> {
     /// How often each check that judges, and has something to judge, compared something. Contracts
     /// count nothing: they are where the engine is.
     fn checked(&self) -> BTreeMap<String, u64> {
-        let owed = !self.is_past_budget();
         let of_the_run = [
-            (CLOSING_AUDIT, self.read_back, owed),
+            (CLOSING_AUDIT, self.read_back, !self.is_past_budget()),
             (FENCING_AUDIT, self.fences, self.fences > 0),
             (FILE_LEAK, self.looked, self.looked > 0),
             (
@@ -355,7 +355,11 @@ impl<J: Judge> Run<J> {
                 self.audits,
                 !self.world.quorums().is_empty(),
             ),
-            (RECOVERY_TIME, self.waits.first.len() as u64, owed),
+            (
+                RECOVERY_TIME,
+                self.waits.first.len() as u64,
+                !self.is_impaired(),
+            ),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];
         let judging = of_the_run

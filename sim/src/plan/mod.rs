@@ -544,7 +544,8 @@ impl Plan {
         plan
     }
 
-    /// Takes these into the core. They may be victims, so damage is within no budget any more.
+    /// Takes these into the core. They may be victims, so damage must be of kinds that
+    /// show, as where there is no budget.
     pub(crate) fn heal_too(&mut self, more: Vec<Node>) {
         if !more.is_empty() {
             self.heal.core.extend(more);

@@ -19,6 +19,7 @@ use crate::ids::Node;
 use crate::panics::{Caught, caught};
 use crate::plan::{Plan, length};
 use crate::scenario::fault::DamageBudget;
+use crate::subject::contract::{majorities, short_of};
 use crate::time::Instant;
 use crate::trace::observer::Observer;
 use crate::trace::recorder::Recorder;
@@ -110,6 +111,8 @@ pub(super) struct Run<J: Judge> {
     pub(super) jury: Jury,
     /// How many times as long as usual a quorum that is left alone may take.
     pub(super) patience: u64,
+    /// The scenario's own budget of damage. The plan may have none, for a core that was made larger.
+    pub(super) budget: DamageBudget,
     pub(super) phase: Phase,
     /// Events that were handled and the number of the next line, before each step, when there is
     /// somebody who records.
@@ -160,6 +163,7 @@ pub(super) fn last_word<T>(judge: &mut impl Judge, came: &Result<T, Failure>) ->
 impl<J: Judge> Run<J> {
     pub(super) fn new(plan: Arc<Plan>, shows: bool, world: Observed<J>, jury: Jury) -> Self {
         Self {
+            budget: plan.budget,
             plan,
             shows,
             world,
@@ -477,9 +481,16 @@ impl<J: Judge> Run<J> {
         Err(Failure::new(Verdict::Safety, UNEXPLAINED_HALT, message))
     }
 
-    /// Whether something is damaged, and nothing limits how much: silence is no failure then.
+    /// Whether something is damaged, and the scenario does not limit how much: silence is a pass then.
     pub(super) fn is_past_budget(&self) -> bool {
-        self.plan.budget == DamageBudget::None && self.world.was_damaged()
+        self.budget == DamageBudget::None && self.world.was_damaged()
+    }
+
+    /// Whether damage may be why the core is slow: that, or a victim had to be taken into it.
+    pub(super) fn is_impaired(&self) -> bool {
+        let is_victim = |node: &Node| self.world.has_suffered(*node);
+        self.is_past_budget()
+            || self.plan.budget == DamageBudget::None && self.plan.heal.core.iter().any(is_victim)
     }
 
     /// A stall, which damage excuses when it leaves no quorum of the core. If this check does not
@@ -490,7 +501,11 @@ impl<J: Judge> Run<J> {
         }
         let mut left = self.trusting(&self.plan.heal.core);
         left.retain(|node| !self.world.repairs(*node));
-        let excused = left.len() <= usize::from(self.plan.cluster.replicas / 2)
+        let mut quorums = self.world.quorums();
+        if quorums.is_empty() {
+            quorums = majorities(self.plan.cluster.replicas);
+        }
+        let excused = (self.is_impaired() || !short_of(&quorums, &left).is_empty())
             && self.world.unexplained_halt().is_none();
         Err(Failure::new(
             if excused {

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::ids::Node;
+use crate::scenario::fault::{Fault, Who};
 use crate::subject::process::{Dialect, Process};
 use crate::subject::synod::Synod;
 use crate::time::Span;
@@ -104,6 +105,27 @@ fn a_quorum_that_is_declared_is_healed_whatever_the_core() {
     spec.plan.heal.core = vec![Node(1), Node(2)];
     let is_left_out = |subject: &Declared| spec.plan_for(subject).left_out().is_some();
     assert_eq!([&ALL, &THE_LAST_TWO].map(is_left_out), [false, true]);
+}
+
+#[test]
+fn damage_excuses_a_stall_only_where_it_struck_a_replica_that_is_needed() {
+    static NEEDS_R3: Declared = Declared {
+        slower: 1000,
+        patience: 1,
+        quorums: |_| vec![vec![Node(0), Node(2)]],
+    };
+    static NEEDS_R2: Declared = Declared {
+        quorums: |_| vec![vec![Node(0), Node(1)]],
+        ..NEEDS_R3
+    };
+    // It is too slow for anybody, and the core is made larger for both.
+    let verdict = |subject: &'static Declared| {
+        let mut plan = testing::with(&[(250, 100, Fault::DiskLoss(Who::Nodes(vec![Node(2)])))]);
+        plan.heal.core = vec![Node(0)];
+        run_judged(&RunSpec::new(plan), subject, ()).record.verdict
+    };
+    assert_eq!(verdict(&NEEDS_R3), Verdict::Excused);
+    assert_eq!(verdict(&NEEDS_R2), Verdict::Liveness);
 }
 
 #[test]

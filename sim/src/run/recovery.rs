@@ -126,7 +126,7 @@ impl<J: Judge> Run<J> {
     fn judge_first_answers(&self) -> Step {
         let within = self.plan.heal.first_answer_within;
         let slow = |waits: &[u64]| waits.iter().any(|wait| wait * 1000 > within.0);
-        if !self.jury.has(RECOVERY_TIME) || self.is_past_budget() || !slow(&self.waits.first) {
+        if !self.jury.has(RECOVERY_TIME) || self.is_impaired() || !slow(&self.waits.first) {
             return Ok(());
         }
         let mut longest = vec![slowest(&self.waits.first)];

@@ -297,7 +297,7 @@ pub trait Subject: Sync {
 
     /// The least sets of replicas that answer for everything when nobody else is left: `last-quorum-audit`
     /// leaves each of them alone. A core that has none of them in it is made larger until it has, and damage
-    /// then excuses a stall. None: it has no such sets, and the core is the scenario's.
+    /// to who is taken in excuses a stall. None: it has no such sets, and the core is the scenario's.
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
         majorities(setup.replicas)
     }

@@ -280,6 +280,12 @@ impl<O: Observer> World<O> {
         self.ledger.was_damaged()
     }
 
+    /// Whether this node's disk was.
+    #[must_use]
+    pub fn has_suffered(&self, node: Node) -> bool {
+        self.ledger.has_suffered(node)
+    }
+
     /// Looks which damage is still on the media.
     pub fn settle_ledger(&mut self) {
         (0..self.plan.cluster.replicas).for_each(|node| self.reconcile(Node(node)));

@@ -66,6 +66,12 @@ pub struct Ledger {
     borne: u32,
 }
 
+impl Record {
+    const fn was_damaged(&self) -> bool {
+        self.lost.is_some() || !self.damaged.is_empty()
+    }
+}
+
 impl Ledger {
     /// Nothing was done to these replicas, which bear so many failures of their disks in one boot.
     #[must_use]
@@ -122,8 +128,13 @@ impl Ledger {
     /// Whether any disk was ever damaged or lost.
     #[must_use]
     pub fn was_damaged(&self) -> bool {
-        let harmed = |record: &Record| record.lost.is_some() || !record.damaged.is_empty();
-        self.nodes.iter().any(harmed)
+        self.nodes.iter().any(Record::was_damaged)
+    }
+
+    /// Whether the node's disk was.
+    #[must_use]
+    pub fn has_suffered(&self, node: Node) -> bool {
+        self.of(node).is_some_and(Record::was_damaged)
     }
 
     /// All damage that was ever done to the node, in order of time.
