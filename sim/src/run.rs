@@ -226,7 +226,7 @@ pub fn run(spec: &RunSpec) -> RunOutcome {
 }
 
 /// Runs a plan and what branches off it. The outcome is the straight run's if nothing failed, with a
-/// digest over all; otherwise that of the branch that failed, in a straight line.
+/// digest over all; otherwise that of the branch that failed or was inconclusive, in a straight line.
 fn run_branching(
     spec: &RunSpec,
     subject: &'static dyn Subject,
@@ -238,7 +238,7 @@ fn run_branching(
         let mut named = spec.clone();
         named.plan.branches.clone_from(&branches);
         let mut outcome = run_judged(&named, subject, court());
-        if !outcome.record.verdict.is_failure() {
+        if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
             outcome.record.verdict = Verdict::Nondeterministic;
             outcome.record.check = Some(DETERMINISM.to_owned());
             let message =

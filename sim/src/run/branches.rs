@@ -13,6 +13,8 @@
 
 use std::collections::BTreeMap;
 
+use synod_reports::record::Verdict;
+
 use crate::choices::Branch;
 use crate::panics::caught;
 use crate::plan::Plan;
@@ -71,7 +73,7 @@ struct Search {
 pub(super) struct Searched {
     /// Over the digests of all branches.
     pub digest: u64,
-    /// The way to the first that failed.
+    /// The way to the first that failed, or else to the first of which nothing is known.
     pub failed: Option<Vec<Branch>>,
 }
 
@@ -90,10 +92,13 @@ pub(super) fn search(straight: &mut Run<Court>) -> Searched {
         && let Some(mut run) = mark.branch()
     {
         let found = search.go(&mut run);
-        let failure = run.failure.as_ref();
-        if failure.is_some_and(|failure| failure.class.is_failure()) {
+        let class = run.failure.as_ref().map(|failure| failure.class);
+        if class.is_some_and(Verdict::is_failure) {
             searched.failed = Some(run.plan.branches.clone());
             break;
+        }
+        if class == Some(Verdict::Inconclusive) && searched.failed.is_none() {
+            searched.failed = Some(run.plan.branches.clone());
         }
         let digests = [searched.digest, run.digest()].map(u64::to_le_bytes);
         searched.digest = xxhash_rust::xxh3::xxh3_64(digests.as_flattened());
@@ -246,6 +251,23 @@ mod tests {
         named.plan.branches.clone_from(&outcome.branches);
         assert!(!named.plan.branches.is_empty());
         assert_eq!(run(&named).record, outcome.record);
+    }
+
+    #[test]
+    fn a_branch_of_which_nothing_is_known_is_no_pass() {
+        let outcome = |seed| {
+            let mut spec = spec(seed, Strategy::Random, None);
+            spec.probe = crate::subject::process::ProbeLevel::Nothing;
+            spec.plan.end.events = run(&spec).record.events + 1;
+            assert_eq!(run(&spec).record.verdict, Verdict::Pass);
+            spec.plan.strategy = Strategy::Branching;
+            run(&spec)
+        };
+        let mut outcomes = (0..4).map(outcome);
+        let longer = outcomes.find(|outcome| outcome.record.verdict != Verdict::Pass);
+        let longer = longer.expect("some branch takes more events than its trunk");
+        assert_eq!(longer.record.verdict, Verdict::Inconclusive);
+        assert!(!longer.branches.is_empty());
     }
 
     #[test]
