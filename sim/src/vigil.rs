@@ -19,7 +19,7 @@ static EVENT: AtomicU64 = AtomicU64::new(0);
 static TELLS: AtomicBool = AtomicBool::new(false);
 
 /// How a line begins that tells a step.
-pub const STEP_OF: &str = "step of ";
+pub const STEP_OF: &str = "synod-worker step of ";
 
 /// From now on each step is told on standard error before it is taken, or is not.
 pub fn tell_steps(tells: bool) {

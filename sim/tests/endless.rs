@@ -20,7 +20,7 @@ impl Process for Caught {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         if matches!(input, Input::Boot { .. }) {
             println!("fail \"it boots\"");
-            eprintln!("it has booted");
+            eprintln!("step of r9: it has booted");
             std::io::stdout().write_all(b"\xff").expect("it is heard");
             std::io::stderr().write_all(b"\xff").expect("it is heard");
         }

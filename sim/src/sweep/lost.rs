@@ -13,7 +13,7 @@ use synod_reports::record::{RunRecord, Verdict};
 pub const HANG: &str = "hang";
 
 /// How a worker's line begins that says why it gives up a run.
-pub const ENDLESS: &str = "endless: ";
+pub const ENDLESS: &str = "synod-worker endless: ";
 
 /// The check of a run that its worker died of.
 pub const CRASH: &str = "crash";

@@ -397,7 +397,7 @@ mod tests {
     fn a_death_costs_one_run_and_names_it() {
         let reports = work(
             shell(
-                "5) test -z $SYNOD_WORKER_AFTER_A_DEATH || echo 'step of r2, at #7' >&2; \
+                "5) test -z $SYNOD_WORKER_AFTER_A_DEATH || echo 'synod-worker step of r2, at #7' >&2; \
                  echo 'boom (17) here' >&2; kill -9 $$;; 11) exit 3;;",
             ),
             2,
