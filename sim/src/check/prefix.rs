@@ -16,7 +16,7 @@ struct Applier {
     next: Option<u64>,
     /// The first slot that recovery did not take for chosen.
     recovered: u64,
-    /// The most that it has told to be decided; none when it does not tell.
+    /// The most that it has told to be decided; none when it never did, in any boot.
     decided: Option<u64>,
 }
 
@@ -49,7 +49,13 @@ impl Checker for Prefix {
 
     fn hear(&mut self, _: &Ghost, signal: &Signal<'_>) -> Finding {
         match *signal {
-            Signal::Boot(node) => *of_node(&mut self.nodes, node)? = Applier::default(),
+            Signal::Boot(node) => {
+                let applier = of_node(&mut self.nodes, node)?;
+                *applier = Applier {
+                    decided: applier.decided.and(Some(0)),
+                    ..Applier::default()
+                };
+            }
             Signal::Fact(node, Fact::Recovered { chosen_below, .. }) => {
                 of_node(&mut self.nodes, node)?.recovered = *chosen_below
             }
@@ -237,6 +243,10 @@ mod tests {
             tell(0, applied(1)).unwrap_err(),
             "r1 applies slot 1, and knows only those below 1 to be decided"
         );
+        // As one that does all of its log at a start, the tail that nobody else has too.
+        prefix.hear(&ghost, &Signal::Boot(Node(0))).unwrap();
+        let replayed = prefix.hear(&ghost, &Signal::Fact(Node(0), &applied(0)));
+        assert!(replayed.is_err_and(|said| said.contains("below 0")));
     }
 
     #[test]

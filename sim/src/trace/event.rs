@@ -88,8 +88,8 @@ pub enum Fact {
         /// `value_hash` of the value.
         value: u64,
     },
-    /// All slots below are decided, whatever is in them: Raft's commit index. Who has told that in
-    /// a boot tells it from then on of each slot before applying it.
+    /// All slots below are decided, whatever is in them: Raft's commit index. Who has told that
+    /// once tells it from then on of each slot before applying it, and again after each boot.
     Decided {
         /// The first slot that is not known to be.
         below: u64,
