@@ -47,6 +47,8 @@ pub struct Host {
     pub(super) machine: Machine,
     /// The log is done to the machine below this index.
     pub(super) applied: u64,
+    /// The most that was told to be decided.
+    pub(super) decided: u64,
     /// The requests that were proposed here, with the client and its number, by proposal.
     pub(super) asked: BTreeMap<u64, (Client, u64)>,
     /// The index at which each request was done, where this replica has seen that.
@@ -146,6 +148,15 @@ impl Host {
     /// Says something in the story of the run.
     pub fn note(&mut self, text: String) {
         self.now.push(Output::Note(text));
+    }
+
+    /// The log is decided below this index. An engine need not say so; one that does is held to it, as
+    /// [`Fact::Decided`] has it.
+    pub fn decided(&mut self, below: u64) {
+        if self.is_watched && below > self.decided {
+            self.decided = below;
+            self.facts.waiting.push(Fact::Decided { below });
+        }
     }
 
     /// Does the entry of the log with the index [`Host::applied`], and answers its client if this

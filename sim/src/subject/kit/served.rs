@@ -217,6 +217,7 @@ mod tests {
             for other in &self.others {
                 host.send(*other, Label { kind, ballot }, &whole, Leaves::AtOnce);
             }
+            host.decided(self.log.len() as u64);
             for (entry, index) in self.log[applied..].iter().zip(applied..) {
                 let is_lost = !RIGHT && self.node == Node(2) && index >= 20;
                 host.apply(if is_lost { &[] } else { &entry[..] }, Leaves::AtOnce);

@@ -444,6 +444,7 @@ mod tests {
 
         fn settle(&mut self, host: &mut Host) {
             for command in self.decided.drain(..) {
+                host.decided(host.applied() + 1);
                 host.apply(&command, Leaves::WhenStored);
             }
         }
@@ -572,12 +573,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_applied_is_told_once_it_is_on_the_disk() {
+    fn what_is_decided_and_applied_is_told_once_it_is_on_the_disk() {
         let mut world = World::new(None);
         let told = |world: &mut World| {
             let mut facts = Vec::new();
             world.0.facts(&mut facts);
             let slot = |fact| match fact {
+                Fact::Decided { below } => (below, false),
                 Fact::Applied { slot, state, .. } => (slot, state != 0),
                 other => panic!("{other:?}"),
             };
@@ -587,7 +589,10 @@ mod tests {
         world.ask(1, append());
         assert_eq!(told(&mut world), []);
         world.until_stored();
-        assert_eq!(told(&mut world), [(0, true), (1, true)]);
+        assert_eq!(
+            told(&mut world),
+            [(1, false), (0, true), (2, false), (1, true)]
+        );
         assert_eq!(told(&mut world), []);
     }
 

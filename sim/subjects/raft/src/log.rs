@@ -68,6 +68,7 @@ impl Raft {
                 host.may_read(u64::from_le_bytes(*number), state.index, AtOnce);
             }
         }
+        host.decided(self.raft.raft.raft_log.committed);
         for entry in ready.take_committed_entries() {
             assert!(entry.index == host.applied() + 1, "not the next entry");
             host.apply(&entry.data, AtOnce);
