@@ -112,8 +112,8 @@ pub trait ReplicatedLog: Sized + 'static {
     /// When it does not go into the log by this attempt, and who may do better.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal>;
 
-    /// A client reads, and waits for [`Host::may_read`] with this number. `None`: the engine has no
-    /// reads, and what reads is a command too.
+    /// A client reads, and waits for [`Host::may_read`] with this number, which no read of
+    /// another boot or replica has. `None`: the engine has no reads, and what reads is a command too.
     ///
     /// # Errors
     /// As for a command.
@@ -234,6 +234,7 @@ impl<L: ReplicatedLog> Service<L> {
         self.start.entropy = entropy;
         let [a, b, c, d, e, f, ..] = entropy;
         self.last_proposal = u64::from_le_bytes([self.start.node.0, a, b, c, d, e, f, 0]);
+        self.host.last_read = self.last_proposal;
         self.cell.boot();
     }
 
@@ -268,7 +269,7 @@ impl<L: ReplicatedLog> Service<L> {
         let log = log.ok_or(Refusal::Retry(None))?;
         let host = &mut self.host;
         if call.action == Action::Get {
-            host.last_read += 1;
+            host.last_read += 1 << 8;
             let number = host.last_read;
             let read = Read {
                 client,
@@ -420,6 +421,7 @@ mod tests {
     struct Alone {
         decided: Vec<Vec<u8>>,
         new: Vec<u8>,
+        has_read: bool,
     }
 
     impl ReplicatedLog for Alone {
@@ -439,7 +441,8 @@ mod tests {
         }
 
         fn on_read(&mut self, read: u64, _: &mut Host) -> Option<Result<(), Refusal>> {
-            (read > 1).then_some(Err(Refusal::Never))
+            assert_eq!(read >> 16, 0x07_0707_0707, "it is of the boot's entropy");
+            std::mem::replace(&mut self.has_read, true).then_some(Err(Refusal::Never))
         }
 
         fn settle(&mut self, host: &mut Host) {

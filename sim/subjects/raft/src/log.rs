@@ -63,10 +63,8 @@ impl Raft {
         self.raft.mut_store().append(&ready);
         self.send(ready.take_persisted_messages(), WhenStored, host);
         for state in ready.take_read_states() {
-            let number = state.request_ctx.strip_prefix(&self.start.entropy);
-            if let Some(number) = number.and_then(<[u8]>::first_chunk) {
-                host.may_read(u64::from_le_bytes(*number), state.index, AtOnce);
-            }
+            let number = state.request_ctx.try_into().expect("it is as it was asked");
+            host.may_read(u64::from_le_bytes(number), state.index, AtOnce);
         }
         host.decided(self.raft.raft.raft_log.committed);
         for entry in ready.take_committed_entries() {
@@ -204,8 +202,7 @@ impl ReplicatedLog for Raft {
             return Some(Err(Refusal::Retry(None)));
         }
         host.plants(&LEASE_READS);
-        let asked = [&self.start.entropy[..], &read.to_le_bytes()].concat();
-        self.raft.read_index(asked);
+        self.raft.read_index(read.to_le_bytes().into());
         Some(Ok(()))
     }
 
