@@ -37,7 +37,8 @@ pub trait ReplicatedLog: Sized + 'static {
     /// What it relies on of the links between its replicas.
     const LINKS: Links = Links::Datagrams;
 
-    /// What it relies on of the clocks that its ticks are counted by.
+    /// What it relies on of the clocks that its ticks are counted by. Where their drift is bounded no
+    /// tick is lost: after a pause all that are due come before anything else. Otherwise one does.
     const CLOCKS: Clocks = Clocks::ANY;
 
     /// The clusters that it runs in, by the number of replicas.
@@ -247,6 +248,15 @@ impl<L: ReplicatedLog> Service<L> {
         self.log = Some(L::start(&self.start, stored, &mut self.host));
     }
 
+    fn on_tick(&mut self, now: u64) {
+        let log = self.log.as_mut().expect("who is ready has read its disk");
+        log.tick(&mut self.host);
+        if let Some(voters) = self.start.voters(now) {
+            log.on_voters(&voters);
+        }
+        self.next_tick = now + self.tick;
+    }
+
     fn on_request(&mut self, client: Client, bytes: &[u8]) {
         // Damaged bytes are nobody's request.
         let Some(Request::Call(session, sequence, answered_below, call)) = request(bytes) else {
@@ -342,6 +352,9 @@ impl<L: ReplicatedLog> Service<L> {
 impl<L: ReplicatedLog> Process for Service<L> {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         self.host.clock = now.mono;
+        while L::CLOCKS.drift.is_some() && self.is_ready && now.mono >= self.next_tick {
+            self.on_tick(self.next_tick);
+        }
         match (input, self.log.as_mut().filter(|_| self.is_ready)) {
             (Input::Boot { entropy }, _) => self.on_boot(entropy),
             (Input::Request { from, bytes }, _) => self.on_request(from, bytes),
@@ -368,13 +381,7 @@ impl<L: ReplicatedLog> Process for Service<L> {
             (Input::Connected { peer, .. }, Some(log)) => log.on_connected(peer),
             (Input::Disconnected { peer, .. }, Some(log)) => log.on_disconnected(peer),
             (Input::Campaign, Some(log)) => log.on_campaign(&mut self.host),
-            (Input::Deadline, Some(log)) if now.mono >= self.next_tick => {
-                log.tick(&mut self.host);
-                if let Some(voters) = self.start.voters(now.mono) {
-                    log.on_voters(&voters);
-                }
-                self.next_tick = now.mono + self.tick;
-            }
+            (Input::Deadline, Some(_)) if now.mono >= self.next_tick => self.on_tick(now.mono),
             _ => {}
         }
         self.settle(out);
@@ -427,9 +434,17 @@ mod tests {
     impl ReplicatedLog for Alone {
         const NAME: &'static str = "alone";
         const KINDS: &'static [&'static str] = &[];
+        const CLOCKS: Clocks = Clocks {
+            drift: Some(500),
+            wall: None,
+        };
 
         fn start(_: &Start, _: &[u8], _: &mut Host) -> Self {
             Self::default()
+        }
+
+        fn tick(&mut self, host: &mut Host) {
+            host.note("tick".to_owned());
         }
 
         fn on_message(&mut self, _: Node, _: &[u8]) {}
@@ -597,6 +612,17 @@ mod tests {
             [(1, false), (0, true), (2, false), (1, true)]
         );
         assert_eq!(told(&mut world), []);
+    }
+
+    #[test]
+    fn where_drift_is_bounded_a_pause_loses_no_tick() {
+        let mut world = World::new(None);
+        let mono = 10 * crate::plan::Knobs::default().heartbeat.0;
+        let mut out = Vec::new();
+        world
+            .0
+            .step(Now { mono, wall: 0 }, Input::Campaign, &mut out);
+        assert_eq!(out.len() as u64, 10 * Alone::TICKS);
     }
 
     #[test]
