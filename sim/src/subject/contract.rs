@@ -54,8 +54,8 @@ impl Default for Disks {
 pub struct Clocks {
     /// The most by which a clock runs fast or slow, in parts per million of true time: of two, one gains
     /// twice as much on the other at most. Such clocks go on while the machine is suspended, as
-    /// `CLOCK_BOOTTIME` does. Leases rest on it (Ongaro's dissertation, 6.4.1), as etcd's
-    /// `ReadOnlyLeaseBased`. None: a clock may run half as fast again, or stand still.
+    /// `CLOCK_BOOTTIME` does. Leases rest on it (Ongaro's dissertation, 6.4.1), as that of
+    /// Chubby's master. None: a clock may run half as fast again, or stand still.
     pub drift: Option<u32>,
     /// The most by which a wall clock is wrong, whatever makes it so: half of CockroachDB's
     /// `--max-offset`, which is between two. None: it may show any time.

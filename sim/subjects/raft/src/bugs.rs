@@ -13,7 +13,7 @@ pub const BUGS: [Card; 5] = [
 pub const LEASE_READS: Card = Card::of_application(
     "lease-reads",
     "stale-read",
-    "A leader answers reads by its lease, which a pause or a drift of its clock outlives.",
+    "A leader answers reads by its lease. Cut off, it keeps that for up to two election timeouts.",
     "what the documentation of `ReadOnlyOption` warns of",
 );
 pub const TICKS_WHILE_SAVING: Card = Card::of_application(
