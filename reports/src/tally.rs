@@ -28,6 +28,9 @@ pub const EXPECTED_FAILURE: &str = "expected-failure";
 /// How a run ends with which nothing is wrong.
 const WELL: [Verdict; 2] = [Verdict::Pass, Verdict::Excused];
 
+/// How a run ends of which nobody knows whether it would have passed: it lowers no risk.
+const UNJUDGED: [Verdict; 3] = [Verdict::Inconclusive, Verdict::Vacuous, Verdict::Excused];
+
 /// So many failures must be expected, in fewer than [`FLOOR_RUNS`] runs, before their absence says
 /// something.
 const EXPECTED_ENOUGH: u128 = 20;
@@ -240,9 +243,7 @@ impl Tally {
     fn add_to_judged(&mut self, line: &ResultLine) {
         let verdict = line.record.verdict;
         let is_well = WELL.contains(&verdict);
-        if [Verdict::Inconclusive, Verdict::Vacuous].contains(&verdict)
-            || is_well && line.expected.is_some()
-        {
+        if UNJUDGED.contains(&verdict) || is_well && line.expected.is_some() {
             return;
         }
         let add = |judged: &mut Judged| {
@@ -344,8 +345,8 @@ impl Tally {
             let totals = entry(&mut scenarios, name);
             (totals.first_answers, totals.later_answers) = (waits[0].waits(), waits[1].waits());
         }
-        // Of a run without a verdict nobody knows whether it would have passed.
-        let judged = self.runs - verdicts.inconclusive - verdicts.vacuous;
+        let unjudged = UNJUDGED.map(|verdict| verdicts.of(verdict));
+        let judged = self.runs - unjudged.iter().sum::<u64>();
         Summary {
             format: FORMAT,
             runs: self.runs,

@@ -66,7 +66,7 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
         summary.determinism.mismatched,
         summary.digest
     ));
-    if summary.ending() == Ending::Passed {
+    if summary.ending() == Ending::Passed && summary.verdicts.pass > 0 {
         lines.push(format!(
             "  a seed fails with probability below {} % (95 %)",
             rounded(summary.residual_risk * 100.0)
@@ -358,6 +358,8 @@ pub(crate) mod tests {
         summary.failures.clear();
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
         assert!(verdict(&summary, "x").contains(risk));
+        (summary.verdicts.pass, summary.verdicts.excused) = (0, 3);
+        assert!(!verdict(&summary, "x").contains(risk), "none has passed");
     }
 
     #[test]

@@ -82,10 +82,11 @@ fn runs_that_said_nothing_are_told_of_and_are_no_failures() {
 #[test]
 fn runs_without_a_verdict_lower_no_risk() {
     let lines = |undecided: u64| {
-        let verdicts = [Verdict::Inconclusive, Verdict::Vacuous];
-        let undecided = (0..undecided).map(move |seed| {
+        let verdicts = [Verdict::Inconclusive, Verdict::Vacuous, Verdict::Excused];
+        let undecided = (0..undecided).zip(verdicts.into_iter().cycle());
+        let undecided = undecided.map(|(seed, verdict)| {
             let mut line = line("a", 100 + seed);
-            line.record.verdict = verdicts[usize::from(seed % 2 == 0)];
+            line.record.verdict = verdict;
             line
         });
         (0..50).map(|seed| line("a", seed)).chain(undecided)
