@@ -124,6 +124,10 @@ bugs! {
         "A candidate asks for votes only beyond what it has heard to be chosen, and perhaps nobody \
          alive knows what was.",
         "TigerBeetle PR#561 class; synthetic form";
+    PagesSkipWhatIsFetched = "pages-skip-what-is-fetched",
+        "phase1-recovery", "safety-agreement", "hard",
+        "The next page of a promise is asked for behind what catch-up is still to bring.",
+        "synthetic (phase 1 beside catch-up)";
     CandidateSkipsOwnVotes = "candidate-skips-own-votes",
         "phase1-recovery", "safety-agreement", "medium",
         "A candidate counts its own promise but not its own votes.",

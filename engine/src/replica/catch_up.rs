@@ -103,6 +103,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.librarian.answered(from, chosen_below > slot);
         }
         self.fetch(now, fx);
+        if self.learner.chosen_below() > below {
+            self.on_caught_up(now, fx);
+        }
     }
 }
 

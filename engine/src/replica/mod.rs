@@ -314,6 +314,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     .push((To::One(peer), Message::Prepare { ballot, from: slot }));
             }
         }
+        self.ask_for_pages(now, fx);
         self.retransmit(now, fx);
         self.pump(now, fx);
         self.fetch(now, fx);

@@ -358,13 +358,33 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .on_promise(now, from, ballot, page, &self.quorum, &mut self.probe)
         {
             Progress::Nothing => {}
-            Progress::Page(node, slot) => {
-                let lags = slot < self.librarian.target();
-                self.elector.on_progress(now, lags, &mut self.probe);
-                fx.sends
-                    .push((To::One(node), Message::Prepare { ballot, from: slot }));
-            }
+            Progress::More => self.ask_for_pages(now, fx),
             Progress::Complete => self.take_over(now, ballot, fx),
+        }
+    }
+
+    /// Catch-up has brought something, which promises need not tell.
+    pub(super) fn on_caught_up(&mut self, now: Mono, fx: &mut Effects) {
+        if self.proposer.on_caught_up(now) {
+            self.elector.on_progress(now, true, &mut self.probe);
+            self.ask_for_pages(now, fx);
+        }
+    }
+
+    /// Asks for those next pages of promises that do not wait for catch-up.
+    pub(super) fn ask_for_pages(&mut self, now: Mono, fx: &mut Effects) {
+        let Stand::Campaigning(ballot) = self.elector.stand() else {
+            return;
+        };
+        let (below, heard) = (self.learner.chosen_below(), self.librarian.target());
+        let skips = self
+            .probe
+            .flip(Bug::PagesSkipWhatIsFetched, false, heard > below);
+        let known = if skips { heard } else { below };
+        for (peer, from) in self.proposer.next_pages(now, known, heard) {
+            self.elector.on_progress(now, from < heard, &mut self.probe);
+            fx.sends
+                .push((To::One(peer), Message::Prepare { ballot, from }));
         }
     }
 

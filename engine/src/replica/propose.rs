@@ -97,6 +97,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Proposes what phase 1 brought back, and then batches, while the window has room.
     pub(super) fn pump(&mut self, now: Mono, fx: &mut Effects) {
         while let Some((slot, value)) = self.proposer.recovered() {
+            // Of what catch-up has brought, phase 1 may have heard a part, or nothing.
             if !self.learner.is_chosen(slot) {
                 self.propose(now, slot, value, fx);
             }

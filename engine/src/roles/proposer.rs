@@ -33,6 +33,8 @@ pub struct Proposer {
     resend: Span,
     /// What stays without an answer is sent again after so long at the latest.
     resend_max: Span,
+    /// A promise waits for a page of catch-up no longer than a candidate's least patience.
+    wait_max: Span,
     phase: Phase,
     queue: VecDeque<Queued>,
     /// Empty between batches.
@@ -53,6 +55,7 @@ impl Proposer {
             queue_max: config.queue,
             resend: config.retransmit,
             resend_max: Span(config.patience().0.saturating_mul(RESEND_MAX)),
+            wait_max: config.election_min,
             phase: Phase::Idle,
             queue: VecDeque::new(),
             builder: BatchBuilder::new(),
@@ -95,7 +98,7 @@ impl Proposer {
     pub fn deadline(&self) -> Option<Mono> {
         match &self.phase {
             Phase::Idle => None,
-            Phase::Recovering(recovery) => Some(recovery.resend_at),
+            Phase::Recovering(recovery) => Some(recovery.deadline()),
             Phase::Leading(lead) => {
                 let resend = (!lead.in_flight.is_empty()).then_some(lead.resend_at);
                 let room = lead.recovered.is_empty() && lead.takes(lead.next, self.places());

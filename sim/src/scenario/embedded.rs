@@ -32,6 +32,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/liveness/far-apart.toml"),
     ),
     (
+        "liveness/far-behind",
+        include_str!("../../library/liveness/far-behind.toml"),
+    ),
+    (
         "liveness/flapping-partition",
         include_str!("../../library/liveness/flapping-partition.toml"),
     ),

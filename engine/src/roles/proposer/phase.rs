@@ -62,8 +62,8 @@ pub struct Page {
 pub enum Progress {
     /// It said nothing new.
     Nothing,
-    /// Ask this node for the page from this slot on.
-    Page(NodeId, Slot),
+    /// Its sender has another page, which is [to be asked for](super::Proposer::next_pages).
+    More,
     /// A quorum has told all.
     Complete,
 }
@@ -77,6 +77,11 @@ pub struct Recovery {
     pub from: Slot,
     /// The page that each node is to send next, and since when it is asked for.
     pub(super) cursor: BTreeMap<NodeId, (Slot, Mono)>,
+    /// Who has another page and was not asked for it yet, and how soon a page of catch-up has to follow the one
+    /// before for that to stay so.
+    pub(super) unasked: BTreeMap<NodeId, Span>,
+    /// When catch-up last brought something.
+    pub(super) caught_up_at: Option<Mono>,
     /// When everybody was asked for the first page.
     pub(super) began: Mono,
     /// Who has told all.
@@ -101,6 +106,12 @@ impl Recovery {
     pub(super) fn wanted(&self, node: NodeId) -> (Slot, Mono) {
         let first = (self.from, self.began);
         self.cursor.get(&node).copied().unwrap_or(first)
+    }
+
+    /// When somebody is to be asked, if nothing comes before.
+    pub(super) fn deadline(&self) -> Mono {
+        let soonest = self.caught_up_at.zip(self.unasked.values().min());
+        soonest.map_or(self.resend_at, |(at, wait)| self.resend_at.min(at + *wait))
     }
 }
 

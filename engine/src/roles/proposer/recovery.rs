@@ -1,4 +1,8 @@
 //! Phase 1: what could be chosen already comes back, in pages, from a quorum.
+//!
+//! A candidate that lags fetches what is chosen meanwhile, and need not hear it from each promiser as well. So the
+//! next page of a promise waits while catch-up is at least half as fast, and begins behind what that has brought. Where
+//! catch-up is slower, or is not answered, the promises tell all.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +15,7 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::time::Mono;
+use crate::time::{Mono, Span};
 
 /// What a promise says of a slot, for people.
 fn reported((chosen, ballot): (bool, Ballot)) -> String {
@@ -29,6 +33,8 @@ impl Proposer {
             ballot,
             from,
             cursor: BTreeMap::new(),
+            unasked: BTreeMap::new(),
+            caught_up_at: None,
             complete: NodeSet::default(),
             last_pages: 0,
             reported: BTreeMap::new(),
@@ -61,7 +67,9 @@ impl Proposer {
         if !probe.flip(Bug::Phase1ReplyLostNoRetry, true, false) {
             return Vec::new();
         }
-        let waiting = peers.filter(|peer| !recovery.complete.contains(*peer));
+        let waiting = peers
+            .filter(|peer| !recovery.complete.contains(*peer))
+            .filter(|peer| !recovery.unasked.contains_key(peer));
         // How long others take says nothing of who has told nothing yet: its answer may be lost.
         let is_late = |peer: &NodeId| {
             let next = recovery.cursor.get(peer);
@@ -69,6 +77,37 @@ impl Proposer {
         };
         let late = waiting.filter(is_late);
         late.map(|peer| (peer, recovery.wanted(peer).0)).collect()
+    }
+
+    /// Catch-up has brought something. Says whether that is progress of phase 1: a promise is told in part.
+    pub fn on_caught_up(&mut self, now: Mono) -> bool {
+        let Phase::Recovering(recovery) = &mut self.phase else {
+            return false;
+        };
+        recovery.caught_up_at = Some(now);
+        let goes_on = |node: &NodeId| !recovery.complete.contains(*node);
+        recovery.cursor.keys().any(goes_on)
+    }
+
+    /// Whom to ask for its next page now, and from which slot on. This node has all that is chosen below `known`,
+    /// and fetches the rest below `heard`.
+    pub fn next_pages(&mut self, now: Mono, known: Slot, heard: Slot) -> Vec<(NodeId, Slot)> {
+        let Phase::Recovering(recovery) = &mut self.phase else {
+            return Vec::new();
+        };
+        let mut pages = Vec::new();
+        for (node, wait) in std::mem::take(&mut recovery.unasked) {
+            let from = recovery.wanted(node).0.max(known);
+            if from < heard && recovery.caught_up_at.is_some_and(|at| now < at + wait) {
+                recovery.unasked.insert(node, wait);
+                continue;
+            }
+            recovery.cursor.insert(node, (from, now));
+            recovery.failures = 0;
+            recovery.resend_at = recovery.resend_at.min(now + recovery.pace);
+            pages.push((node, from));
+        }
+        pages
     }
 
     /// A page of a promise at `ballot` from `node`, which may be this one. How long it took says when to ask
@@ -149,11 +188,13 @@ impl Proposer {
         if let Some(next) = next
             && probe.flip(Bug::PromisePageTruncatedSilently, true, false)
         {
-            recovery.cursor.insert(node, (next, now));
-            recovery.failures = 0;
-            recovery.resend_at = recovery.resend_at.min(now + recovery.pace);
-            return Progress::Page(node, next);
+            // The first page has waited for a disk, and does not say how fast the others are.
+            let before = recovery.cursor.insert(node, (next, now));
+            let wait = before.map_or(Span(0), |_| (now - since).twice().min(self.wait_max));
+            recovery.unasked.insert(node, wait);
+            return Progress::More;
         }
+        recovery.unasked.remove(&node);
         recovery.complete.insert(node);
         recovery.last_pages += 1;
         if probe.flip(

@@ -67,11 +67,7 @@ fn phase_1_takes_the_highest_vote_and_fills_holes() {
     let page = hear(2, 0, vec![vote(0, 1, "older")], Some(Slot(2)));
     assert_eq!(
         (first, again, page),
-        (
-            Progress::Nothing,
-            Progress::Nothing,
-            Progress::Page(NodeId(2), Slot(2))
-        )
+        (Progress::Nothing, Progress::Nothing, Progress::More)
     );
     let last = hear(2, 2, vec![vote(2, 2, "y")], None);
     assert_eq!(last, Progress::Complete);
@@ -114,6 +110,51 @@ fn questions_that_nobody_answers_are_asked_later_and_later() {
     assert!(waits.is_sorted() && waits[7] == 8 * waits[0], "{waits:?}");
 }
 
+/// A candidate that lacks all below slot 90. It has fetched those below 30 by the time that a promiser has told two
+/// pages, of which the second `took` so long.
+fn lagging(took: u64) -> Proposer {
+    let mut proposer = proposer();
+    proposer.recover(BALLOT, Slot(0), Mono(0));
+    assert!(!proposer.on_caught_up(Mono(0)), "nobody has promised");
+    for (now, from, asked) in [(0, 0, vec![(NodeId(1), Slot(10))]), (took, 10, vec![])] {
+        let page = Page {
+            from: Slot(from),
+            votes: vec![vote(from, 1, "x")],
+            next: Some(Slot(from + 10)),
+        };
+        proposer.on_promise(Mono(now), NodeId(1), BALLOT, page, &three(), &mut ());
+        assert!(proposer.on_caught_up(Mono(now)));
+        let known = Slot(3 * from);
+        assert_eq!(proposer.next_pages(Mono(now), known, Slot(90)), asked);
+    }
+    proposer
+}
+
+#[test]
+fn a_promise_waits_while_catch_up_keeps_pace_and_goes_on_behind_it() {
+    let mut proposer = lagging(5);
+    for (now, known) in [(14, 50), (23, 70)] {
+        assert_eq!(proposer.deadline(), Some(Mono(now + 1)));
+        proposer.on_caught_up(Mono(now));
+        assert_eq!(proposer.next_pages(Mono(now), Slot(known), Slot(90)), []);
+    }
+    let again = proposer.ask_again(Mono(u64::MAX / 2), (1..3).map(NodeId), &mut ());
+    assert_eq!(again, [(NodeId(2), Slot(0))], "the other owes nothing");
+    let asked = proposer.next_pages(Mono(24), Slot(90), Slot(90));
+    assert_eq!(asked, [(NodeId(1), Slot(90))]);
+}
+
+#[test]
+fn a_promise_waits_neither_for_slow_catch_up_nor_beyond_the_candidates_patience() {
+    let patience = proposer().wait_max.0;
+    for (took, until) in [(5, 15), (patience, 2 * patience)] {
+        let mut proposer = lagging(took);
+        let mut asked = |now| proposer.next_pages(Mono(now), Slot(30), Slot(90));
+        assert_eq!(asked(until - 1), []);
+        assert_eq!(asked(until), [(NodeId(1), Slot(30))]);
+    }
+}
+
 #[test]
 fn what_took_long_is_repeated_later_in_both_phases() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
@@ -127,6 +168,7 @@ fn what_took_long_is_repeated_later_in_both_phases() {
     };
     // The short answer to a repeated question comes first, and tells less.
     hear(&mut proposer, 3 * usual, 1, 0, Some(1));
+    proposer.next_pages(Mono(3 * usual), Slot(0), Slot(0));
     assert_eq!(proposer.deadline(), Some(Mono(usual)), "it was due already");
     let peers = || [NodeId(1), NodeId(2)].into_iter();
     let again = proposer.ask_again(Mono(3 * usual), peers(), &mut ());

@@ -222,6 +222,7 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
     let unread = [
         "liveness/chosen-by-the-dead",
         "liveness/deaf-source",
+        "liveness/far-behind",
         "liveness/hung-disk-hands-over",
         "liveness/hung-witness",
         "liveness/lagging-hub",
