@@ -132,6 +132,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/deposed-leader-commits.toml"),
     ),
     (
+        "regressions/election-waits-for-slow-source",
+        include_str!("../../library/regressions/election-waits-for-slow-source.toml"),
+    ),
+    (
         "regressions/elections-fill-the-disk",
         include_str!("../../library/regressions/elections-fill-the-disk.toml"),
     ),
