@@ -68,6 +68,18 @@ pub enum Progress {
     Complete,
 }
 
+/// The next page of a promise.
+#[derive(Clone, Copy, Hash, Debug)]
+pub(super) struct Cursor {
+    /// Its first slot.
+    pub from: Slot,
+    /// Whether it is asked for, or waits for catch-up; and since when.
+    pub is_asked: bool,
+    pub since: Mono,
+    /// How long it waits for a page of catch-up: twice what the fastest one of this promise took.
+    pub patience: Span,
+}
+
 /// Phase 1 under way.
 #[derive(Clone, Hash, Debug)]
 pub struct Recovery {
@@ -75,11 +87,8 @@ pub struct Recovery {
     pub ballot: Ballot,
     /// Votes are asked from this slot on.
     pub from: Slot,
-    /// The page that each node is to send next, and since when it is asked for.
-    pub(super) cursor: BTreeMap<NodeId, (Slot, Mono)>,
-    /// Who has another page and was not asked for it yet, and how soon a page of catch-up has to follow the one
-    /// before for that to stay so.
-    pub(super) unasked: BTreeMap<NodeId, Span>,
+    /// How far those are who have told a part.
+    pub(super) cursors: BTreeMap<NodeId, Cursor>,
     /// When catch-up last brought something.
     pub(super) caught_up_at: Option<Mono>,
     /// When everybody was asked for the first page.
@@ -105,13 +114,23 @@ impl Recovery {
     /// The first slot of the page that this node is to send next, and since when it is asked for.
     pub(super) fn wanted(&self, node: NodeId) -> (Slot, Mono) {
         let first = (self.from, self.began);
-        self.cursor.get(&node).copied().unwrap_or(first)
+        let cursor = self.cursors.get(&node);
+        cursor.map_or(first, |cursor| (cursor.from, cursor.since))
+    }
+
+    /// When a page that waits is asked for, unless catch-up brings something before. What the pages before it took may
+    /// have been bad luck, so it waits no longer than phase 1 has lasted: then it is measured anew.
+    pub(super) fn waits_until(&self, cursor: &Cursor) -> Mono {
+        let anew = cursor.since + (cursor.since - self.began);
+        let late = |at| anew.min(at + cursor.patience);
+        self.caught_up_at.map_or(cursor.since, late)
     }
 
     /// When somebody is to be asked, if nothing comes before.
     pub(super) fn deadline(&self) -> Mono {
-        let soonest = self.caught_up_at.zip(self.unasked.values().min());
-        soonest.map_or(self.resend_at, |(at, wait)| self.resend_at.min(at + *wait))
+        let waiting = self.cursors.values().filter(|cursor| !cursor.is_asked);
+        let ends = waiting.map(|cursor| self.waits_until(cursor));
+        ends.fold(self.resend_at, Mono::min)
     }
 }
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::Proposer;
-use super::phase::{Lead, Page, Phase, Progress, Recovery};
+use super::phase::{Cursor, Lead, Page, Phase, Progress, Recovery};
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
@@ -15,7 +15,7 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::message::Vote;
 use crate::probe::Probe;
 use crate::quorum::Quorum;
-use crate::time::{Mono, Span};
+use crate::time::Mono;
 
 /// What a promise says of a slot, for people.
 fn reported((chosen, ballot): (bool, Ballot)) -> String {
@@ -32,8 +32,7 @@ impl Proposer {
         self.phase = Phase::Recovering(Recovery {
             ballot,
             from,
-            cursor: BTreeMap::new(),
-            unasked: BTreeMap::new(),
+            cursors: BTreeMap::new(),
             caught_up_at: None,
             complete: NodeSet::default(),
             last_pages: 0,
@@ -67,13 +66,11 @@ impl Proposer {
         if !probe.flip(Bug::Phase1ReplyLostNoRetry, true, false) {
             return Vec::new();
         }
-        let waiting = peers
-            .filter(|peer| !recovery.complete.contains(*peer))
-            .filter(|peer| !recovery.unasked.contains_key(peer));
+        let waiting = peers.filter(|peer| !recovery.complete.contains(*peer));
         // How long others take says nothing of who has told nothing yet: its answer may be lost.
         let is_late = |peer: &NodeId| {
-            let next = recovery.cursor.get(peer);
-            next.is_none_or(|(_, since)| now - *since >= recovery.pace)
+            let next = recovery.cursors.get(peer);
+            next.is_none_or(|next| next.is_asked && now - next.since >= recovery.pace)
         };
         let late = waiting.filter(is_late);
         late.map(|peer| (peer, recovery.wanted(peer).0)).collect()
@@ -85,8 +82,7 @@ impl Proposer {
             return false;
         };
         recovery.caught_up_at = Some(now);
-        let goes_on = |node: &NodeId| !recovery.complete.contains(*node);
-        recovery.cursor.keys().any(goes_on)
+        !recovery.cursors.is_empty()
     }
 
     /// Whom to ask for its next page now, and from which slot on. This node has all that is chosen below `known`,
@@ -95,17 +91,18 @@ impl Proposer {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Vec::new();
         };
-        let mut pages = Vec::new();
-        for (node, wait) in std::mem::take(&mut recovery.unasked) {
-            let from = recovery.wanted(node).0.max(known);
-            if from < heard && recovery.caught_up_at.is_some_and(|at| now < at + wait) {
-                recovery.unasked.insert(node, wait);
-                continue;
-            }
-            recovery.cursor.insert(node, (from, now));
+        let due = |(node, cursor): (&NodeId, &Cursor)| {
+            let from = cursor.from.max(known);
+            let waits = from < heard && now < recovery.waits_until(cursor);
+            (!cursor.is_asked && !waits).then_some((*node, from))
+        };
+        let pages: Vec<_> = recovery.cursors.iter().filter_map(due).collect();
+        for (node, from) in &pages {
+            recovery.cursors.entry(*node).and_modify(|cursor| {
+                (cursor.from, cursor.is_asked, cursor.since) = (*from, true, now);
+            });
             recovery.failures = 0;
             recovery.resend_at = recovery.resend_at.min(now + recovery.pace);
-            pages.push((node, from));
         }
         pages
     }
@@ -188,13 +185,18 @@ impl Proposer {
         if let Some(next) = next
             && probe.flip(Bug::PromisePageTruncatedSilently, true, false)
         {
-            // The first page has waited for a disk, and does not say how fast the others are.
-            let before = recovery.cursor.insert(node, (next, now));
-            let wait = before.map_or(Span(0), |_| (now - since).twice().min(self.wait_max));
-            recovery.unasked.insert(node, wait);
+            let before = recovery.cursors.get(&node);
+            let most = before.map_or(self.wait_max, |before| before.patience);
+            let cursor = Cursor {
+                from: next,
+                is_asked: false,
+                since: now,
+                patience: (now - since).twice().min(most),
+            };
+            recovery.cursors.insert(node, cursor);
             return Progress::More;
         }
-        recovery.unasked.remove(&node);
+        recovery.cursors.remove(&node);
         recovery.complete.insert(node);
         recovery.last_pages += 1;
         if probe.flip(

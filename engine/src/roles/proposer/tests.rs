@@ -110,49 +110,71 @@ fn questions_that_nobody_answers_are_asked_later_and_later() {
     assert!(waits.is_sorted() && waits[7] == 8 * waits[0], "{waits:?}");
 }
 
-/// A candidate that lacks all below slot 90. It has fetched those below 30 by the time that a promiser has told two
-/// pages, of which the second `took` so long.
-fn lagging(took: u64) -> Proposer {
+/// When a promiser is asked by a candidate that lacks 100 pages of one slot, until it is asked for what is open. Its
+/// n-th page takes as long as `page` says, and one of catch-up takes `fetch`.
+fn asked(page: impl Fn(usize) -> u64, fetch: u64) -> Vec<u64> {
     let mut proposer = proposer();
     proposer.recover(BALLOT, Slot(0), Mono(0));
-    assert!(!proposer.on_caught_up(Mono(0)), "nobody has promised");
-    for (now, from, asked) in [(0, 0, vec![(NodeId(1), Slot(10))]), (took, 10, vec![])] {
-        let page = Page {
-            from: Slot(from),
-            votes: vec![vote(from, 1, "x")],
-            next: Some(Slot(from + 10)),
-        };
-        proposer.on_promise(Mono(now), NodeId(1), BALLOT, page, &three(), &mut ());
-        assert!(proposer.on_caught_up(Mono(now)));
-        let known = Slot(3 * from);
-        assert_eq!(proposer.next_pages(Mono(now), known, Slot(90)), asked);
+    let (open, mut asked) = (Slot(100), vec![0]);
+    let mut coming = (page(0), Slot(0));
+    for now in (1..).map(Mono) {
+        let (at, from) = coming;
+        let (has_come, has_fetched) = (now.0 == at, now.0 % fetch == 0);
+        if has_come {
+            let (votes, next) = (vec![vote(from.0, 1, "x")], Some(from.next()));
+            let page = Page { from, votes, next };
+            proposer.on_promise(now, NodeId(1), BALLOT, page, &three(), &mut ());
+        }
+        if has_fetched {
+            assert_eq!(proposer.on_caught_up(now), now.0 >= page(0));
+        }
+        if !has_come && !has_fetched && proposer.deadline() > Some(now) {
+            continue;
+        }
+        let known = Slot(now.0 / fetch).min(open);
+        if let [(_, from)] = proposer.next_pages(now, known, open)[..] {
+            assert_eq!(from, known.max(coming.1.next()));
+            coming = (now.0 + page(asked.len()), from);
+            asked.push(now.0);
+            if from == open {
+                break;
+            }
+        }
     }
-    proposer
+    asked
 }
 
 #[test]
-fn a_promise_waits_while_catch_up_keeps_pace_and_goes_on_behind_it() {
-    let mut proposer = lagging(5);
-    for (now, known) in [(14, 50), (23, 70)] {
-        assert_eq!(proposer.deadline(), Some(Mono(now + 1)));
-        proposer.on_caught_up(Mono(now));
-        assert_eq!(proposer.next_pages(Mono(now), Slot(known), Slot(90)), []);
-    }
-    let again = proposer.ask_again(Mono(u64::MAX / 2), (1..3).map(NodeId), &mut ());
-    assert_eq!(again, [(NodeId(2), Slot(0))], "the other owes nothing");
-    let asked = proposer.next_pages(Mono(24), Slot(90), Slot(90));
-    assert_eq!(asked, [(NodeId(1), Slot(90))]);
+fn a_promise_waits_longer_and_longer_while_catch_up_keeps_pace_and_goes_on_behind_it() {
+    assert_eq!(asked(|_| 10, 10), [0, 20, 60, 140, 300, 620, 1000]);
+    assert_eq!(
+        asked(|_| 10, 19).last(),
+        Some(&1900),
+        "half as fast will do"
+    );
 }
 
 #[test]
-fn a_promise_waits_neither_for_slow_catch_up_nor_beyond_the_candidates_patience() {
-    let patience = proposer().wait_max.0;
-    for (took, until) in [(5, 15), (patience, 2 * patience)] {
-        let mut proposer = lagging(took);
-        let mut asked = |now| proposer.next_pages(Mono(now), Slot(30), Slot(90));
-        assert_eq!(asked(until - 1), []);
-        assert_eq!(asked(until), [(NodeId(1), Slot(30))]);
+fn a_promise_does_not_wait_for_a_slow_source_because_some_of_its_pages_were_late() {
+    for late in [&[][..], &[0, 1], &[1], &[20, 40, 60, 80]] {
+        let page = |nth| if late.contains(&nth) { 60 } else { 2 };
+        let end = asked(page, 50).pop();
+        assert!(end < Some(600), "{late:?}: {end:?}; catch-up takes 5,000");
     }
+}
+
+#[test]
+fn a_page_that_waits_is_not_asked_for_again_and_waits_no_longer_than_the_candidate() {
+    let mut proposer = proposer();
+    let (patience, now) = (proposer.wait_max, Mono(9 * proposer.wait_max.0));
+    proposer.recover(BALLOT, Slot(0), Mono(0));
+    let (from, votes, next) = (Slot(0), vec![vote(0, 1, "x")], Some(Slot(1)));
+    let page = Page { from, votes, next };
+    proposer.on_promise(now, NodeId(1), BALLOT, page, &three(), &mut ());
+    proposer.on_caught_up(now);
+    let again = proposer.ask_again(Mono(9 * now.0), (1..3).map(NodeId), &mut ());
+    assert_eq!(again, [(NodeId(2), Slot(0))]);
+    assert_eq!(proposer.deadline(), Some(now + patience));
 }
 
 #[test]
