@@ -345,8 +345,8 @@ impl Tally {
             let totals = entry(&mut scenarios, name);
             (totals.first_answers, totals.later_answers) = (waits[0].waits(), waits[1].waits());
         }
-        let unjudged = UNJUDGED.map(|verdict| verdicts.of(verdict));
-        let judged = self.runs - unjudged.iter().sum::<u64>();
+        let passed: u64 = self.judged.values().map(|of| of.runs - of.failed).sum();
+        let failed = verdicts.failed() + verdicts.nondeterministic;
         Summary {
             format: FORMAT,
             runs: self.runs,
@@ -369,7 +369,7 @@ impl Tally {
             audits: self.audits,
             peak_rss_bytes: cost.peak_rss_bytes,
             accounted_bytes_max: self.accounted_bytes_max,
-            residual_risk: upper95(verdicts.failed() + verdicts.nondeterministic, judged),
+            residual_risk: upper95(failed, failed + passed),
             without_failure: WithoutFailure {
                 scenarios: clean(&self.judged),
                 strategies: if astray == 0 {

@@ -66,7 +66,7 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
         summary.determinism.mismatched,
         summary.digest
     ));
-    if summary.ending() == Ending::Passed && summary.verdicts.pass > 0 {
+    if summary.ending() == Ending::Passed && summary.residual_risk < 1.0 {
         lines.push(format!(
             "  a seed fails with probability below {} % (95 %)",
             rounded(summary.residual_risk * 100.0)
@@ -359,6 +359,7 @@ pub(crate) mod tests {
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
         assert!(verdict(&summary, "x").contains(risk));
         (summary.verdicts.pass, summary.verdicts.excused) = (0, 3);
+        summary.residual_risk = 1.0;
         assert!(!verdict(&summary, "x").contains(risk), "none has passed");
     }
 

@@ -97,6 +97,15 @@ fn runs_without_a_verdict_lower_no_risk() {
 }
 
 #[test]
+fn failures_that_were_expected_lower_no_risk() {
+    let lines = (0..50).map(|seed| ResultLine {
+        expected: Some(true),
+        ..line("a", seed)
+    });
+    assert!(summary(lines, &BTreeMap::new()).residual_risk >= 1.0);
+}
+
+#[test]
 fn what_never_failed_in_enough_runs_says_how_rare_a_failure_is() {
     let runs = |scenario: &'static str, strategy: &'static str, runs: u64| {
         (0..runs).map(move |seed| ResultLine {
