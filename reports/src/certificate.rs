@@ -1,5 +1,8 @@
 //! What the harness' parts are worth, by the bugs that only they find: a table each of checks, faults,
 //! scenarios and strategies, and the matrix of bugs and checks.
+//!
+//! All of it is about the detections of one hunt. Other seeds may find a bug without what these needed, the
+//! sooner the fewer they are: so each bug is named with their number.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,16 +45,16 @@ fn render(rows: &[HuntRow], table: fn(&[&str], &[Vec<String>]) -> String) -> Str
         };
         worths.iter().map(row).collect()
     };
-    let escape = "bugs that escape without it";
+    let needing = "bugs whose detections all need it (how many)";
     let found: Vec<Vec<String>> = rows.iter().filter_map(found_by).collect();
     let mut out = [
         table(&["bug", "detections", "made by each check alone"], &found),
         table(
-            &["check", "bugs it finds alone", "needed by", escape],
+            &["check", "bugs it finds alone", "needed by", needing],
             &shown(&checks),
         ),
         table(
-            &["fault", "bugs it was there for", "needed by", escape],
+            &["fault", "bugs it was there for", "needed by", needing],
             &shown(&faults),
         ),
         table(
@@ -131,7 +134,7 @@ fn worth(rows: &[HuntRow], parts: fn(&Ablation) -> &BTreeMap<String, Part>) -> V
             })
             .collect();
         let needs = |(bug, detections, part): &(&String, u64, Part)| {
-            (part.needed == *detections && *detections > 0).then(|| (*bug).clone())
+            (part.needed == *detections && *detections > 0).then(|| format!("{bug} ({detections})"))
         };
         Worth {
             name: name.clone(),
@@ -155,7 +158,7 @@ fn shares(rows: &[HuntRow], shares: fn(&HuntRow) -> &BTreeMap<String, Share>) ->
         needed: rows
             .iter()
             .filter(|row| row.detections > 0 && found(row, name) == row.detections)
-            .map(|row| row.bug.clone())
+            .map(|row| format!("{} ({})", row.bug, row.detections))
             .collect(),
     };
     let mut worths: Vec<Worth> = names.into_iter().map(of).collect();
@@ -208,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bug_escapes_without_what_all_its_detections_need() {
+    fn a_bug_needs_what_all_its_detections_need() {
         let rows = [
             row(
                 "lies",
@@ -225,12 +228,12 @@ mod tests {
         for line in [
             "| lies | 4 | ghost 4 |",
             "| forgets | 4 | ghost 4, prefix 1 |",
-            "| ghost | 2 | 1 | lies |",
+            "| ghost | 2 | 1 | lies (4) |",
             "| prefix | 1 | 0 |  |",
-            "| kill | 2 | 1 | lies |",
+            "| kill | 2 | 1 | lies (4) |",
             "| pause | 1 | 0 |  |",
-            "| weather | 2 | 2 | lies, forgets |",
-            "| random | 2 | 2 | lies, forgets |",
+            "| weather | 2 | 2 | lies (4), forgets (4) |",
+            "| random | 2 | 2 | lies (4), forgets (4) |",
             "| priorities | 2 | 0 |  |",
             "checks that no bug of these needs: prefix",
             "faults that no bug of these needs: pause",
