@@ -96,10 +96,11 @@ pub fn hunt<'a>(
             break;
         }
         if count.runs >= most {
-            if most >= plan.up_to.saturating_mul(each) {
+            let limit = plan.up_to.saturating_mul(each);
+            if most >= limit {
                 break;
             }
-            most = most.saturating_add(batch);
+            most = most.saturating_add(batch).min(limit);
         }
     }
     if let Some(first) = found.first() {
@@ -410,10 +411,10 @@ mod tests {
         let seeds = Seeds { start: 1, end: 51 };
         let late = count(Behaviour::BugFailsEvery(120), seeds, 1_000, false);
         assert_eq!((late.runs, late.detections), (150, 1));
-        let never = count(Behaviour::Pass, seeds, 200, false);
+        let never = count(Behaviour::Pass, seeds, 180, false);
         assert_eq!(
             (never.runs, never.detections, never.client_visible),
-            (200, 0, false)
+            (180, 0, false)
         );
     }
 }
