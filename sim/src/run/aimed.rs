@@ -309,6 +309,28 @@ fn what_is_kept_back_comes_when_what_it_waits_for_has_happened() {
     }
 }
 
+#[test]
+fn what_two_faults_keep_back_waits_for_both() {
+    let (from, fault) = (
+        Who::Nodes(vec![Node(1)]),
+        MessageFault::HoldBack(Until::End),
+    );
+    let aim = aimed(from, Who::All, &["accepted"], None, fault);
+    for [first, second] in [[200, 400], [400, 200]] {
+        let world = chaos(
+            3,
+            1,
+            &[(600, first, aim.clone()), (600, second, aim.clone())],
+        );
+        let sent = world.observer().of(&["accepted"], 601, 790);
+        let came = sent
+            .filter(|one| one.from == Node(1))
+            .flat_map(|one| &one.came);
+        let times: BTreeSet<_> = came.map(|stamp| stamp.time).collect();
+        assert_eq!(times, [Instant(0) + Span::from_secs(1)].into());
+    }
+}
+
 /// The second of three replicas against the others.
 fn second_alone() -> Fault {
     let sides = [&[1][..], &[0, 2]].map(|nodes| Side {

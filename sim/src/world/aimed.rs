@@ -3,7 +3,7 @@
 //!
 //! Every fault decides for itself, by streams of its own, whatever the others and the weather said;
 //! so it counts the messages that it means, too, whatever becomes of them. A message that is kept
-//! back arrives when what it waits for has happened, or when it would have arrived anyway, if that
+//! back arrives when all that it waits for has happened, or when it would have arrived anyway, if that
 //! is later. Those that were kept beyond that arrive at one moment, in the order of sending.
 
 use crate::choices::{FaultAt, Label, Matter, Topic};
@@ -35,7 +35,8 @@ struct Shot {
 /// A message that is kept back.
 #[derive(Clone, Debug)]
 struct Kept {
-    by: Keeper,
+    /// Those that have not let it go yet.
+    by: Vec<Keeper>,
     /// When it would have arrived.
     due: Instant,
     flight: Flight,
@@ -49,7 +50,7 @@ pub(super) struct Keeper {
 }
 
 /// What all faults do to one message.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Hits {
     pub lost: bool,
     /// A copy comes so much later.
@@ -58,8 +59,8 @@ pub(super) struct Hits {
     pub damage: Option<u64>,
     /// So much is added to its delay.
     pub late: Span,
-    /// The first that keeps it back.
-    pub keeper: Option<Keeper>,
+    /// All that keep it back.
+    pub keepers: Vec<Keeper>,
 }
 
 /// All faults that are aimed at messages, and all messages that they keep back.
@@ -93,30 +94,38 @@ impl Aimed {
     /// A fault ends: what it keeps back goes on.
     pub fn end<O: Observer>(&mut self, stage: &mut Stage<O>, number: FaultNumber) {
         self.shots.retain(|shot| shot.number != number);
-        self.release(stage, |kept| kept.by.fault == number);
+        self.release(stage, |by, _| by.fault == number);
     }
 
     /// Something happened to a node: what waits for that goes on.
     pub fn happened<O: Observer>(&mut self, stage: &mut Stage<O>, what: Until, who: Node) {
         let who = Port(who.0.into());
-        self.release(stage, |kept| {
-            kept.by.until == what
+        self.release(stage, |by, flight| {
+            by.until == what
                 && match what {
                     Until::End | Until::Healed => false,
                     Until::LeaderChanged => true,
-                    Until::Rejoined => kept.flight.from == who,
-                    Until::Campaigned | Until::Elected => kept.flight.to == who,
+                    Until::Rejoined => flight.from == who,
+                    Until::Campaigned | Until::Elected => flight.to == who,
                 }
         });
     }
 
     /// A partition, or a fault of links, has ended: what waits for that goes on.
     pub fn healed<O: Observer>(&mut self, stage: &mut Stage<O>) {
-        self.release(stage, |kept| kept.by.until == Until::Healed);
+        self.release(stage, |by, _| by.until == Until::Healed);
     }
 
-    fn release<O: Observer>(&mut self, stage: &mut Stage<O>, goes: impl Fn(&Kept) -> bool) {
-        for kept in self.kept.extract_if(.., |kept| goes(kept)) {
+    fn release<O: Observer>(
+        &mut self,
+        stage: &mut Stage<O>,
+        lets_go: impl Fn(&Keeper, &Flight) -> bool,
+    ) {
+        let is_free = |kept: &mut Kept| {
+            kept.by.retain(|by| !lets_go(by, &kept.flight));
+            kept.by.is_empty()
+        };
+        for kept in self.kept.extract_if(.., is_free) {
             if kept.due < stage.now {
                 let Flight {
                     from, to, bytes, ..
@@ -129,7 +138,7 @@ impl Aimed {
     }
 
     /// Keeps a message back that would arrive after so long.
-    pub fn keep(&mut self, by: Keeper, due: Instant, flight: Flight) {
+    pub fn keep(&mut self, by: Vec<Keeper>, due: Instant, flight: Flight) {
         self.kept.push(Kept { by, due, flight });
     }
 
@@ -200,7 +209,7 @@ impl Shot {
             MessageFault::Delay(by) => hits.late = hits.late + by,
             MessageFault::HoldBack(until) => {
                 let fault = self.number;
-                hits.keeper = hits.keeper.or(Some(Keeper { fault, until }));
+                hits.keepers.push(Keeper { fault, until });
             }
         }
     }

@@ -178,7 +178,8 @@ impl Network {
         lost = hits.lost.then_some(Effect::Lose).or(lost);
         copy = hits.copy.map(|later| (later, Cause::Fault)).or(copy);
         damage = hits.damage.map(|word| (word, Cause::Fault)).or(damage);
-        let (mut slow, mut late, mut keeper) = (self.links[index].slow, hits.late, hits.keeper);
+        let (mut slow, mut late, mut keepers) =
+            (self.links[index].slow, hits.late, &hits.keepers[..]);
         delay = delay + slow + late;
         if let Some(passage) = by_weather {
             self.keep(
@@ -187,7 +188,7 @@ impl Network {
                 &bytes,
                 Passage {
                     // What is kept back by a fault is not told a delay, which would set it free.
-                    delay: passage.delay.filter(|_| keeper.is_none()).map(|_| delay),
+                    delay: passage.delay.filter(|_| keepers.is_empty()).map(|_| delay),
                     // What is aimed came first, and does so again.
                     lost: passage.lost.filter(|_| !hits.lost),
                     copy_after: passage.copy_after.filter(|_| hits.copy.is_none()),
@@ -211,7 +212,7 @@ impl Network {
                 damage = Some((word.into(), Cause::Weather));
             }
             if let Some(told) = passage.delay {
-                (delay, slow, late, keeper) = (told, Span(0), Span(0), None);
+                (delay, slow, late, keepers) = (told, Span(0), Span(0), &[]);
                 queue = Span(0);
             }
         }
@@ -266,11 +267,11 @@ impl Network {
             link: index,
             copy: None,
             damaged: None,
-            waits: late > Span(0) || keeper.is_some(),
+            waits: late > Span(0) || !keepers.is_empty(),
             bytes,
         };
         if copy.is_none() && damage.is_none() {
-            self.launch(stage, flight, delay, keeper);
+            self.launch(stage, flight, delay, keepers);
             return Sent::Once;
         }
         if let Some((later, cause)) = copy {
@@ -281,11 +282,11 @@ impl Network {
                     ..flight.clone()
                 },
                 delay + later,
-                keeper,
+                keepers,
             );
         }
         match damage {
-            None => self.launch(stage, flight, delay, keeper),
+            None => self.launch(stage, flight, delay, keepers),
             Some((word, cause)) => {
                 let bytes = damaged(&flight.bytes, word);
                 self.launch(
@@ -296,7 +297,7 @@ impl Network {
                         ..flight
                     },
                     delay,
-                    keeper,
+                    keepers,
                 );
             }
         }
@@ -346,10 +347,10 @@ impl Network {
         stage: &mut Stage<O>,
         flight: Flight,
         delay: Span,
-        keeper: Option<Keeper>,
+        keepers: &[Keeper],
     ) {
-        if let Some(keeper) = keeper {
-            self.aimed.keep(keeper, stage.now + delay, flight);
+        if !keepers.is_empty() {
+            self.aimed.keep(keepers.to_vec(), stage.now + delay, flight);
         } else if let Some(effect) = self.holds(&flight) {
             stage.befell(Fate::Waits, effect, flight.ends(), &flight.bytes);
             self.held.push((flight, delay));
