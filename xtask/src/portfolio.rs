@@ -56,6 +56,11 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     for hunt in &arguments.hunts {
         bugs.extend(rates(hunt, &names)?);
     }
+    if bugs.iter().flatten().all(|rate| *rate <= 0.0) {
+        return Err(
+            "these hunts found no bug in a scenario of the mix: --help shows one".to_owned(),
+        );
+    }
     let total: f64 = weights.values().sum();
     let present: Vec<f64> = weights.values().map(|weight| weight / total).collect();
     let runs = f64::from(arguments.runs);

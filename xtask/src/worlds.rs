@@ -118,6 +118,12 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     let mut problems = Vec::new();
     let mut found = false;
     for (name, bounds) in worlds(arguments) {
+        if bounds.damages > bounds.restarts {
+            return Err(format!(
+                "{name}: a log is damaged at a restart, so it takes `--restarts {}` at least",
+                bounds.damages
+            ));
+        }
         let plan = Plan {
             bounds,
             judges: match arguments.judges {
