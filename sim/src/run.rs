@@ -52,7 +52,6 @@ pub mod crash_points;
 mod fencing;
 mod recovery;
 
-use branches::Searched;
 pub use course::ACCOUNTED_BYTES_MAX;
 use course::{Frozen, Run};
 
@@ -226,15 +225,16 @@ pub fn run(spec: &RunSpec) -> RunOutcome {
 }
 
 /// Runs a plan and what branches off it. The outcome is the straight run's if nothing failed, with a
-/// digest over all; otherwise that of the branch that failed or was inconclusive, in a straight line.
+/// digest and the coverage of all; otherwise that of the branch that failed or was inconclusive, in a
+/// straight line.
 fn run_branching(
     spec: &RunSpec,
     subject: &'static dyn Subject,
     court: &dyn Fn() -> Court,
 ) -> RunOutcome {
     let mut straight = Run::begin(spec, subject, court());
-    let Searched { digest, failed } = branches::search(&mut straight);
-    if let Some(branches) = failed {
+    let searched = branches::search(&mut straight);
+    if let Some(branches) = searched.failed {
         let mut named = spec.clone();
         named.plan.branches.clone_from(&branches);
         let mut outcome = run_judged(&named, subject, court());
@@ -253,7 +253,9 @@ fn run_branching(
     let passed = straight.failure.is_none();
     let mut outcome = straight.outcome(spec);
     if passed {
-        outcome.record.digest = format!("{digest:016x}");
+        outcome.record.digest = format!("{:016x}", searched.digest);
+        outcome.record.cells = searched.reached.cells;
+        outcome.record.states = searched.reached.states;
     }
     outcome
 }

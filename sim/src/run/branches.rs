@@ -20,6 +20,7 @@ use crate::panics::caught;
 use crate::plan::Plan;
 use crate::time::Span;
 use crate::verdict::court::Court;
+use crate::verdict::{Judge, Reached};
 use crate::world::tally::Milestone;
 
 use super::course::{Phase, Run};
@@ -75,6 +76,8 @@ pub(super) struct Searched {
     pub digest: u64,
     /// The way to the first that failed, or else to the first of which nothing is known.
     pub failed: Option<Vec<Branch>>,
+    /// What the straight run or any branch came by.
+    pub reached: Reached,
 }
 
 /// Takes a run to its end, and, if it passes, what branches off it.
@@ -86,6 +89,7 @@ pub(super) fn search(straight: &mut Run<Court>) -> Searched {
     let mut searched = Searched {
         digest: straight.digest(),
         failed: None,
+        reached: straight.world.observer().0.reached(),
     };
     while straight.failure.is_none()
         && let Some(mut mark) = search.take()
@@ -102,6 +106,8 @@ pub(super) fn search(straight: &mut Run<Court>) -> Searched {
         }
         let digests = [searched.digest, run.digest()].map(u64::to_le_bytes);
         searched.digest = xxhash_rust::xxh3::xxh3_64(digests.as_flattened());
+        let reached = run.world.observer().0.reached();
+        searched.reached.add_branch(reached);
         mark.barren = if found { 0 } else { mark.barren + 1 };
         if mark.barren < BARREN {
             search.keep(mark);
@@ -276,6 +282,22 @@ mod tests {
         let branching = digest(Strategy::Branching);
         assert_eq!(branching, digest(Strategy::Branching));
         assert_ne!(branching, digest(Strategy::Random));
+    }
+
+    #[test]
+    fn what_branches_came_by_counts_as_coverage() {
+        let [straight, all] = [Strategy::Random, Strategy::Branching]
+            .map(|strategy| run(&spec(3, strategy, None)).record);
+        assert!(all.states.starts_with(&straight.states));
+        assert!(all.states.len() > straight.states.len());
+        for (phase, kinds) in &straight.cells {
+            for (kind, roles) in kinds {
+                let of_all = &all.cells[phase][kind];
+                assert!(roles.chars().all(|role| of_all.contains(role)));
+            }
+        }
+        assert_ne!(all.cells, straight.cells);
+        assert_eq!(all.deliveries, straight.deliveries);
     }
 
     #[test]

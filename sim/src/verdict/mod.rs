@@ -122,6 +122,24 @@ pub struct Reached {
     pub states: Vec<u32>,
 }
 
+impl Reached {
+    /// Adds the cells and states of a branch. Its deliveries count those of its trunk too, and are left out.
+    pub fn add_branch(&mut self, branch: Self) {
+        for (phase, kinds) in branch.cells {
+            let cells = self.cells.entry(phase).or_default();
+            for (kind, roles) in kinds {
+                let known = cells.entry(kind).or_default();
+                *known = Deliveries::of_initials(&format!("{known}{roles}")).initials();
+            }
+        }
+        for state in branch.states {
+            if !self.states.contains(&state) {
+                self.states.push(state);
+            }
+        }
+    }
+}
+
 /// An observer that judges.
 pub trait Judge: Observer {
     /// What a fork for an audit is judged by: the history so far, and nothing from inside the
