@@ -103,6 +103,24 @@ fn examples_of_the_help_run() {
 }
 
 #[test]
+fn crash_points_that_could_show_nothing() {
+    let place = folder();
+    for (words, status, said) in [
+        (
+            "--only answers --subject abd",
+            4,
+            "`answers` compared nothing",
+        ),
+        ("--only linearizability", 3, "raise --limit"),
+        ("negative/primary-copy-power-loss", 2, "is there to fail"),
+    ] {
+        let ended = run(place.path(), &format!("crash-points --limit 1 {words}"));
+        assert_eq!(ended.status, Some(status), "{words}: {}", ended.said);
+        assert!(ended.said.contains(said), "{words}: {}", ended.said);
+    }
+}
+
+#[test]
 fn numbers_that_are_none() {
     let place = folder();
     let at = place.path();

@@ -81,6 +81,18 @@ impl Jury {
         self.only.is_empty() || self.only.iter().any(|judging| judging == name)
     }
 
+    /// Those that were named, if none of them `has_compared` anything: that nothing failed says nothing then.
+    #[must_use]
+    pub fn vacuous(&self, has_compared: impl Fn(&str) -> bool) -> &[String] {
+        // These count nothing while all is well.
+        let has_judged = |name| [CONTRACT, UNEXPLAINED_HALT].contains(&name) || has_compared(name);
+        if self.only.iter().map(String::as_str).any(has_judged) {
+            &[]
+        } else {
+            &self.only
+        }
+    }
+
     /// Those that were named, in order of their names.
     #[must_use]
     pub fn named(&self) -> &[String] {

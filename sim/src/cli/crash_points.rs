@@ -18,7 +18,7 @@ use crate::sweep::folder::REPRO;
 use crate::sweep::job::{origin_of, spec_of};
 use crate::sweep::settings::{Judges, Settings, Target};
 use crate::sweep::shelf;
-use crate::sweep::source::Source;
+use crate::sweep::source::{Source, expected};
 use crate::world::watch::Window;
 
 /// What is walked when nothing is named.
@@ -132,13 +132,18 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
             format!("struck at {strike}, a fork ended in one way and a straight line in another");
         return fail(exit::NONDETERMINISTIC, &message);
     }
+    let vacuous = spec.jury.vacuous(|name| survey.compared.contains(name));
     if !survey.found.is_empty() {
         exit::FAILED
     } else if survey.forks == 0 {
         fail(exit::VACUOUS, "no replica was struck")
+    } else if !vacuous.is_empty() {
+        let names = vacuous.join("`, `");
+        let message = format!("`{names}` compared nothing in any fork: name another check");
+        fail(exit::VACUOUS, &message)
     } else if survey.left_out > 0 {
         let message = format!(
-            "{} strikes were left out: raise --limit",
+            "at least {} strikes were left out: raise --limit",
             grouped(survey.left_out)
         );
         fail(exit::INCONCLUSIVE, &message)
@@ -162,6 +167,12 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
     let mut source = shelf::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = spec_of(settings, drawn);
+    if let Some(check) = expected(&spec.plan.checks, &spec.jury, spec.checks) {
+        return Err(format!(
+            "`{name}` is there to fail `{check}`, and only a run that passes can be struck: take a \
+             scenario without `fails`, such as {USUAL}"
+        ));
+    }
     Ok((source, spec, judges))
 }
 

@@ -96,7 +96,8 @@ impl Walk<'_> {
         }
         self.walk();
         let mut walked = BTreeSet::new();
-        while !self.is_over() {
+        // Forks may be used up just as a walk ends: the next one shows whether anything is left.
+        while self.survey.left_out == 0 && !self.has_found_enough() {
             let dark = self.survey.windows.values().map(|crossed| &crossed.after);
             let next = dark.filter(|after| !after.is_empty() && !walked.contains(*after));
             let shortest = |after: &&Vec<Strike>| (after.len(), after[0].event);
@@ -110,9 +111,8 @@ impl Walk<'_> {
         }
     }
 
-    fn is_over(&self) -> bool {
-        self.survey.forks >= self.bounds.forks
-            || self.survey.found.len() as u64 >= self.bounds.failures
+    fn has_found_enough(&self) -> bool {
+        self.survey.found.len() as u64 >= self.bounds.failures
     }
 
     fn begin(&self) -> Run<Court> {
@@ -159,7 +159,7 @@ impl Walk<'_> {
             .map_or(0, |strike| strike.event + 1);
         let mut run = self.begin();
         let (mut before, mut pending) = (Before::default(), Pending::new());
-        while run.phase == Phase::Chaos && self.survey.found.len() as u64 != self.bounds.failures {
+        while run.phase == Phase::Chaos && !self.has_found_enough() {
             let copy = self.copy(&run);
             let changes = run.world.watch().map_or(0, |watch| watch.changes);
             if !caught(|| run.step()).is_ok_and(|step| step.is_ok()) {
@@ -330,7 +330,7 @@ impl Walk<'_> {
         strike: Strike,
         pending: &mut Pending,
     ) {
-        if self.is_over() {
+        if self.survey.forks >= self.bounds.forks || self.has_found_enough() {
             self.survey.left_out += 1;
             return;
         }
@@ -350,6 +350,8 @@ impl Walk<'_> {
             Ok(()) => fork.failure.take(),
             Err(panic) => Some(Failure::of_panic(&panic)),
         };
+        let compared = fork.checked().into_iter().filter(|(_, times)| *times > 0);
+        self.survey.compared.extend(compared.map(|(name, _)| name));
         if let Some(watch) = fork.world.watch() {
             let seen = std::mem::take(&mut watch.seen);
             for window in seen.into_keys() {

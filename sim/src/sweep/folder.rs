@@ -16,7 +16,6 @@ use synod_reports::table::count;
 use synod_reports::tally::Tally;
 
 use crate::build;
-use crate::check::jury::{CONTRACT, UNEXPLAINED_HALT};
 use crate::check::suite::Suite;
 use crate::run::judges;
 use crate::scenario::library::cell_of;
@@ -129,17 +128,10 @@ impl RunInfo {
         summary
     }
 
-    /// The checks that were named, if none of them has compared anything: that no run failed says nothing then.
+    /// The checks that were named, if none of them has compared anything.
     fn judged_in_vain(&self, summary: &Summary) -> Vec<Vacuity> {
-        let has_judged = |name: &String| {
-            // These count nothing while all is well.
-            [CONTRACT, UNEXPLAINED_HALT].contains(&name.as_str())
-                || (summary.checks.get(name)).is_some_and(|checked| checked.times > 0)
-        };
-        let named = self.settings.only.named();
-        if named.iter().any(has_judged) {
-            return Vec::new();
-        }
+        let has_compared = |name: &str| summary.checks.get(name).is_some_and(|it| it.times > 0);
+        let named = self.settings.only.vacuous(has_compared);
         let vacuity = |name: &String| Vacuity {
             what: "check".to_owned(),
             name: name.clone(),

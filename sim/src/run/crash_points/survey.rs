@@ -1,6 +1,6 @@
 //! What a walk over crash points gives: the ledger of windows, the counts, and what failed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synod_reports::fingerprint::fingerprint;
 use synod_reports::record::RunRecord;
@@ -63,10 +63,12 @@ pub struct Survey {
     pub loose: u64,
     /// The most that was unsynced at one of them.
     pub loosest: usize,
-    /// Strikes that were left out when the budget was used up.
+    /// Strikes that were left out of the walk in which the budget was used up. Further walks may have more.
     pub left_out: u64,
     /// Forks that no check could decide.
     pub undecided: u64,
+    /// The checks that compared something in a fork.
+    pub compared: BTreeSet<String>,
     /// Every window that was seen.
     pub windows: BTreeMap<Window, Crossed>,
     /// One run for each way to fail.

@@ -100,6 +100,18 @@ fn honest_code_bears_every_strike() {
 }
 
 #[test]
+fn a_budget_that_ends_with_a_walk_leaves_the_next_one_out_and_says_so() {
+    let mut plan = testing::plan(1);
+    plan.cluster.knobs.segment = 4096;
+    plan.workload.operations = 2;
+    let spec = RunSpec::new(plan);
+    let of_the_first = 1 + survey(&spec, 1).left_out;
+    let survey = survey(&spec, of_the_first);
+    assert_eq!(survey.forks, of_the_first);
+    assert!(survey.left_out > 0);
+}
+
+#[test]
 fn a_fork_is_a_straight_line_whatever_it_ends_as() {
     let spec = by_audits(Some("accepted-before-fsync"));
     let mut walk = Walk {
