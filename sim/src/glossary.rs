@@ -29,6 +29,9 @@ const ENDINGS: [&str; 7] = [
 #[must_use]
 pub fn names() -> Names {
     let classes = Verdict::ALL.into_iter().filter(|class| class.is_failure());
+    let classes = classes
+        .map(Verdict::name)
+        .filter(|class| checks().all(|check| check != *class));
     let mut subjects: Vec<_> = catalog::all().map(subject).collect();
     let undecided = Undecided::ALL.into_iter().map(Undecided::name);
     subjects.sort_by_key(|subject| (subject.name != default_subject(), subject.name));
@@ -38,7 +41,7 @@ pub fn names() -> Names {
             .map(|milestone| milestone.name())
             .collect(),
         checks: checks().collect(),
-        failures: checks().chain(classes.map(Verdict::name)).collect(),
+        failures: checks().chain(classes).collect(),
         endings: ENDINGS.into_iter().chain(undecided).collect(),
         subjects,
         files: engine_of_the_library().files(),

@@ -17,8 +17,8 @@ use crate::check::before_durable::BeforeDurable;
 use crate::check::checker::Checker;
 use crate::check::convergence::Convergence;
 use crate::check::jury::{
-    CLOSING_AUDIT, CONTRACT, FENCING_AUDIT, FILE_LEAK, Jury, LAST_QUORUM_AUDIT, OF_THE_RUN,
-    RECOVERY_TIME, UNEXPLAINED_HALT,
+    CLOSING_AUDIT, CONTRACT, EXPECTATION, FENCING_AUDIT, FILE_LEAK, Jury, LAST_QUORUM_AUDIT,
+    OF_THE_RUN, RECOVERY_TIME, UNEXPLAINED_HALT,
 };
 use crate::check::prefix::Prefix;
 use crate::check::proposals::Proposals;
@@ -41,6 +41,7 @@ use crate::trace::tale::{Line, Teller};
 use crate::verdict::court::Court;
 use crate::verdict::undecided::Undecided;
 use crate::verdict::{DETERMINISM, Failure, Judge, PORT};
+use crate::world::bookmark::Expecting;
 use crate::world::tally::Milestone;
 use crate::world::world::World;
 
@@ -316,6 +317,11 @@ impl<J: Judge> Run<J> {
             world.judge_without_facts();
             world.aim_audits();
         }
+        world.judge_expectations(match spec.checks {
+            _ if !spec.jury.has(EXPECTATION) => Expecting::Nothing,
+            Checks::Client => Expecting::Answers,
+            Checks::All => Expecting::All,
+        });
         let shows = subject.tells_facts() == Facts::All && subject.shows_media();
         Self {
             patience: spec.patience_for(subject),
@@ -348,8 +354,10 @@ impl<J: Judge> Run<J> {
     /// How often each check that judges, and has something to judge, compared something. Contracts
     /// count nothing: they are where the engine is.
     fn checked(&self) -> BTreeMap<String, u64> {
+        let expectations = self.world.expectations_judged();
         let of_the_run = [
             (CLOSING_AUDIT, self.read_back, !self.is_past_budget()),
+            (EXPECTATION, expectations, expectations > 0),
             (FENCING_AUDIT, self.fences, self.fences > 0),
             (FILE_LEAK, self.looked, self.looked > 0),
             (
@@ -499,6 +507,8 @@ mod branching;
 mod chained;
 #[cfg(test)]
 mod declared;
+#[cfg(test)]
+mod expecting;
 #[cfg(test)]
 mod holding;
 #[cfg(test)]

@@ -7,9 +7,10 @@
 use serde::{Deserialize, Serialize};
 
 /// Checks that the run itself makes, beside the checkers of the court; `progress` is both.
-pub const OF_THE_RUN: [&str; 7] = [
+pub const OF_THE_RUN: [&str; 8] = [
     CLOSING_AUDIT,
     CONTRACT,
+    EXPECTATION,
     FENCING_AUDIT,
     FILE_LEAK,
     LAST_QUORUM_AUDIT,
@@ -21,6 +22,8 @@ pub const OF_THE_RUN: [&str; 7] = [
 pub const CLOSING_AUDIT: &str = "closing-audit";
 /// Lemmas inside the engine.
 pub const CONTRACT: &str = "contract";
+/// What a script expects comes true.
+pub const EXPECTATION: &str = "expectation";
 /// Whoever promised keeps out those that came before, whatever happens to it.
 pub const FENCING_AUDIT: &str = "fencing-audit";
 /// No replica forgets a file that is there.

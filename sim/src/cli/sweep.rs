@@ -33,7 +33,7 @@ use crate::sweep::roster::Roster;
 use crate::sweep::seeds::{Seeds, SeedsArgument, Shard};
 use crate::sweep::shelf;
 use crate::sweep::shrinking::shrink_failures;
-use crate::verdict::{EXPECTATION, PANIC};
+use crate::verdict::PANIC;
 
 /// Arguments of `sweep`.
 #[derive(Args, Clone, Debug)]
@@ -249,7 +249,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     info.shrink = arguments.shrink.unwrap_or(profile.shrink()) * 1_000_000;
     if let Some(file) = &arguments.known {
         let (known, past) = known::read(file)?;
-        let checks: Vec<_> = run::checks().chain([EXPECTATION, PANIC]).collect();
+        let checks: Vec<_> = run::checks().chain([PANIC]).collect();
         let scenarios = known::misspelt(&known, &info.scenarios);
         for sentence in [past, scenarios, known::misspelt_checks(&known, &checks)].concat() {
             warn(&sentence);

@@ -463,6 +463,12 @@ pub enum Expectation {
 }
 
 impl Expectation {
+    /// Whether a client can tell if it holds.
+    #[must_use]
+    pub const fn is_client_visible(&self) -> bool {
+        matches!(self, Self::Value { .. } | Self::Operations(_))
+    }
+
     /// Of whom something is expected.
     #[must_use]
     pub const fn whom(&self) -> Option<&Who> {

@@ -185,8 +185,8 @@ fn vacuous(record: RunRecord) -> Vec<String> {
 #[test]
 fn every_check_looks_at_a_stormy_run_of_the_engine() {
     let record = record(&Synod);
-    let expected =
-        checks().filter(|name| ![CONTRACT, UNEXPLAINED_HALT, FENCING_AUDIT].contains(name));
+    let expected = checks()
+        .filter(|name| ![CONTRACT, EXPECTATION, UNEXPLAINED_HALT, FENCING_AUDIT].contains(name));
     for name in expected {
         assert!(record.checks[name] > 0, "{name}: {:?}", record.checks);
     }

@@ -13,13 +13,13 @@ use synod_reports::fingerprint::split_site;
 use synod_reports::record::{RunRecord, Verdict};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::check::jury::EXPECTATION;
 use crate::check::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
 use crate::panics::caught;
 use crate::plan::{Plan, Verb};
 use crate::run::{RunSpec, run};
 use crate::shrink::brief::{Brief, Scribe};
 use crate::subject::catalog;
-use crate::verdict::EXPECTATION;
 
 /// So many candidates are tried before the budget is looked at.
 const CHUNK: usize = 32;

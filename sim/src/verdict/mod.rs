@@ -31,9 +31,6 @@ pub const PORT: &str = "port";
 /// The check of two unequal outcomes of one run.
 pub const DETERMINISM: &str = "determinism";
 
-/// The check that a script's expectations are.
-pub const EXPECTATION: &str = "expectation";
-
 /// A run that failed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {

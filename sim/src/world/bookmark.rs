@@ -2,10 +2,34 @@
 
 use crate::history::operation::Text;
 use crate::ids::Node;
-use crate::plan::Plan;
+use crate::plan::{Plan, Verb};
 use crate::time::Instant;
 
 use super::client::Finished;
+
+/// Which of a script's expectations are judged. The others are waited for as long, and then it goes on.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Expecting {
+    /// Each one.
+    #[default]
+    All,
+    /// Those of what clients are answered.
+    Answers,
+    /// None.
+    Nothing,
+}
+
+impl Expecting {
+    /// Whether this step expects something that is judged.
+    pub(super) fn judges(self, verb: &Verb) -> bool {
+        match (self, verb) {
+            (Self::All, Verb::Expect { .. }) => true,
+            (Self::Answers, Verb::Expect { what, .. }) => what.is_client_visible(),
+            (Self::All | Self::Answers, Verb::Invoke { expect, .. }) => !expect.is_empty(),
+            _ => false,
+        }
+    }
+}
 
 /// Where the script is.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +43,10 @@ pub(super) struct Script {
     pub answers: Vec<Finished>,
     /// Requests of steps that the script did not wait for.
     pub background: usize,
+    /// Which expectations fail the run.
+    pub expecting: Expecting,
+    /// Expectations that were judged.
+    pub judged: u64,
 }
 
 #[derive(Clone, Debug, Default)]

@@ -5,7 +5,7 @@ pub mod agenda;
 mod aimed;
 mod attempts;
 pub mod audit;
-mod bookmark;
+pub mod bookmark;
 mod busy;
 mod client;
 mod clients;

@@ -4,6 +4,7 @@
 //! is watched. Who leads is told from outside; that replicas are caught up can be told from facts
 //! only, so that step always takes its whole time, and is judged at its end, if there are facts.
 
+use crate::check::jury::EXPECTATION;
 use crate::history::operation::{Action, Call, Return, Text};
 use crate::ids::Node;
 use crate::plan::{Expectation, Expected, Plan, Verb, When};
@@ -12,10 +13,10 @@ use crate::scenario::fault::{Boundary, Fault, Who};
 use crate::time::Span;
 use crate::trace::event::Outcome;
 use crate::trace::observer::Observer;
-use crate::verdict::{EXPECTATION, Failure};
+use crate::verdict::Failure;
 use synod_reports::record::Verdict;
 
-use super::bookmark::{Phase, Running};
+use super::bookmark::{Expecting, Phase, Running};
 use super::client::{Ask, Purpose};
 use super::due::Due;
 use super::node::{Doom, State};
@@ -43,6 +44,17 @@ enum Standing {
 }
 
 impl<O: Observer> World<O> {
+    /// Says which expectations fail the run from here on.
+    pub const fn judge_expectations(&mut self, which: Expecting) {
+        self.script.expecting = which;
+    }
+
+    /// How many steps have begun whose expectation is judged.
+    #[must_use]
+    pub const fn expectations_judged(&self) -> u64 {
+        self.script.judged
+    }
+
     /// Goes as far through the script as it can be gone now.
     pub(super) fn follow_script(&mut self) {
         self.script.tick = false;
@@ -90,6 +102,7 @@ impl<O: Observer> World<O> {
 
     fn begin_step(&mut self, verb: &Verb) -> Running {
         let now = self.stage.now;
+        self.script.judged += u64::from(self.script.expecting.judges(verb));
         let mut running = Running {
             by: None,
             read_at: Some(now),
@@ -197,7 +210,16 @@ impl<O: Observer> World<O> {
                 within,
                 throughout,
             } => {
-                let Some(holds) = self.holds(what, over) else {
+                let holds = self.holds(what, over);
+                if !self.script.expecting.judges(verb) {
+                    let has_come = holds == Some(true) && throughout.is_none();
+                    return if over || has_come {
+                        Standing::Complete
+                    } else {
+                        Standing::Open
+                    };
+                }
+                let Some(holds) = holds else {
                     return if over {
                         Standing::Failed(format!(
                             "expected {}; no read was answered",
@@ -364,16 +386,18 @@ impl<O: Observer> World<O> {
         for finished in std::mem::take(&mut self.script.answers) {
             match finished.purpose {
                 Purpose::Script(step) => {
-                    let Some(Verb::Invoke {
-                        client,
-                        expect,
-                        background,
-                        ..
-                    }) = plan.script.get(step as usize).map(|step| &step.verb)
+                    let Some(
+                        verb @ Verb::Invoke {
+                            client,
+                            expect,
+                            background,
+                            ..
+                        },
+                    ) = plan.script.get(step as usize).map(|step| &step.verb)
                     else {
                         continue;
                     };
-                    if !expect.is_empty()
+                    if self.script.expecting.judges(verb)
                         && !expect
                             .iter()
                             .any(|expected| fits(expected, &finished.outcome))

@@ -1,0 +1,67 @@
+//! A script's expectations are a check like the others: they judge when they are asked to.
+
+use super::*;
+use crate::glossary::names;
+use crate::plan::draw::draw;
+use crate::scenario::load::parse;
+
+const HEAD: &str = r#"
+format = 1
+title = "t"
+why = "w"
+[workload]
+operations = 20
+[[step]]
+after = "1s"
+"#;
+
+/// A run of this one step: by all checks, by what clients see, by expectations alone, and by another
+/// check alone.
+fn records(step: &str) -> [RunRecord; 4] {
+    let scenario = parse("x", &format!("{HEAD}{step}"), &[], &names());
+    let plan = draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 1);
+    [
+        (Checks::All, Jury::default()),
+        (Checks::Client, Jury::default()),
+        (Checks::All, Jury::only([EXPECTATION])),
+        (Checks::All, Jury::only(["agreement"])),
+    ]
+    .map(|(checks, jury)| {
+        run(&RunSpec {
+            checks,
+            jury,
+            ..RunSpec::new(plan.clone())
+        })
+        .record
+    })
+}
+
+#[test]
+fn an_unmet_expectation_fails_only_by_those_who_can_see_it() {
+    let (fails, passes) = (Verdict::Expectation, Verdict::Pass);
+    for (step, by_clients) in [
+        (r#"expect = { no-leader = "all", for = "1s" }"#, passes),
+        (r#"expect = { halted = "r1", within = "1s" }"#, passes),
+        (
+            r#"expect = { value = { key = "x", is = "1" }, within = "1s" }"#,
+            fails,
+        ),
+        (
+            r#"invoke = { client = "c1", op = "get", key = "x", expect = "timeout" }"#,
+            fails,
+        ),
+    ] {
+        let verdicts = records(step).map(|record| record.verdict);
+        assert_eq!(verdicts, [fails, by_clients, fails, passes], "{step}");
+    }
+}
+
+#[test]
+fn one_that_is_met_takes_as_long_whoever_judges_and_counts_where_it_is_judged() {
+    for time in ["within", "for"] {
+        let records = records(&format!(r#"expect = {{ leader = "any", {time} = "9s" }}"#));
+        assert!(records.iter().all(|one| one.digest == records[0].digest));
+        let judged = records.map(|record| record.checks.get(EXPECTATION).copied());
+        assert_eq!(judged, [Some(1), None, Some(1), None]);
+    }
+}
