@@ -36,7 +36,7 @@ const ROWS: [(&str, &str, u64); 24] = [
     ("linearizability", "read-ignores-apply-lag", 80),
     ("closing-audit", "no-accept-retransmit", 40),
     ("contract", "accept-does-not-raise-promise", 40),
-    ("expectation", "equal-prepare-refused", 400),
+    ("expectation", "refusal-teaches-no-ballot", 200),
     ("fencing-audit", "promise-before-fsync", 400),
     ("file-leak", "abandoned-snapshot-stays", 400),
     ("last-quorum-audit", "accepted-before-fsync", 200),
