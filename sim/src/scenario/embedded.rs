@@ -236,6 +236,14 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/unreadable-file-stays.toml"),
     ),
     (
+        "regressions/unsynced-vote-of-an-old-boot",
+        include_str!("../../library/regressions/unsynced-vote-of-an-old-boot.toml"),
+    ),
+    (
+        "regressions/unsynced-vote-that-was-given-up",
+        include_str!("../../library/regressions/unsynced-vote-that-was-given-up.toml"),
+    ),
+    (
         "regressions/window-longer-than-any-timer",
         include_str!("../../library/regressions/window-longer-than-any-timer.toml"),
     ),
