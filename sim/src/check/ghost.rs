@@ -42,6 +42,8 @@ struct Acceptor {
     /// The durable promise at the end of this boot's recovery: no vote of this boot is below. None
     /// until then.
     floor: Option<BallotWord>,
+    /// The first floor since the power came on: no vote that waits in the page cache is below.
+    first_floor: Option<BallotWord>,
     /// It has repaired itself.
     repaired: Option<Repaired>,
     /// It has said that its log is damaged, and not that it is repaired: in this boot, or before.
@@ -195,11 +197,18 @@ impl Ghost {
             Signal::Ready(node) => {
                 let acceptor = of_node(&mut self.acceptors, node)?;
                 acceptor.floor = Some(acceptor.promised);
+                acceptor.first_floor = acceptor.first_floor.or(acceptor.floor);
                 if acceptor.repairs == Some(Said::Before) {
                     self.back_whole(node)
                 } else {
                     Ok(())
                 }
+            }
+            Signal::PowerLost(node) => {
+                // What survives may have been written by any process since, and never synced.
+                let acceptor = of_node(&mut self.acceptors, node)?;
+                acceptor.floor = acceptor.first_floor.take();
+                Ok(())
             }
             Signal::Durable(node, Durable::Promise(ballot)) => {
                 let acceptor = of_node(&mut self.acceptors, node)?;

@@ -12,7 +12,7 @@
 //! a sync that failed, or cleans its log, writes votes anew that are there already.
 //!
 //! Who has repaired a damaged log may leave out what it lost and nothing rests on
-//! ([`Ghost::may_have_lost`]).
+//! ([`Ghost::may_have_lost`]). That may have waited in the page cache, and come to the media when the power goes.
 //!
 //! Votes at the promised ballot and above are none of its business. A candidate's promise to itself is
 //! never sent; `proposals` looks at what follows from it.
@@ -171,6 +171,10 @@ impl Promises {
         ballot: BallotWord,
         value: u64,
     ) -> Finding {
+        let is_down = of_node(&mut self.highest, node)?.is_none();
+        if is_down && ghost.may_have_lost(node, slot, ballot) {
+            return Ok(());
+        }
         for (promised, page) in ghost.grants().above(ballot, node) {
             if !page.covers(slot) {
                 continue;
@@ -334,6 +338,20 @@ mod tests {
             );
         }
         assert_eq!(court.1.checked(), 3);
+    }
+
+    #[test]
+    fn a_vote_that_a_repair_gave_up_may_survive_a_power_loss_and_is_not_cast_later() {
+        let mut court = Court::new();
+        let (ballot, below) = ((3, 1), 3);
+        let repaired = crate::trace::event::Fact::Repaired { ballot, below };
+        court.hear(&Signal::Ready(R1)).unwrap();
+        court.hear(&Signal::Fact(R1, &repaired)).unwrap();
+        court.promise(None, &[]).unwrap();
+        court.vote(0, 7, (2, 1), 9).unwrap_err();
+        court.hear(&Signal::PowerLost(R1)).unwrap();
+        court.vote(0, 8, (2, 1), 9).unwrap();
+        court.vote(0, 9, (3, 1), 9).unwrap_err();
     }
 
     #[test]

@@ -273,6 +273,26 @@ fn on_the_media_a_vote_below_a_promise_is_judged_across_boots_only() {
 }
 
 #[test]
+fn what_survives_a_power_loss_may_be_of_any_boot_since_the_last_one() {
+    let mut ghost = Ghost::new(3, true);
+    let boots = |ghost: &mut Ghost, promised| {
+        promise(ghost, 0, promised);
+        ghost.hear(&Signal::Boot(Node(0))).unwrap();
+        ghost.hear(&Signal::Ready(Node(0))).unwrap();
+    };
+    boots(&mut ghost, (3, 0));
+    boots(&mut ghost, (5, 0));
+    ghost.hear(&Signal::PowerLost(Node(0))).unwrap();
+    vote(&mut ghost, 0, 0, (3, 0), 7).unwrap();
+    let error = vote(&mut ghost, 0, 1, (2, 1), 7).unwrap_err();
+    assert!(error.contains("below 3.r1"), "{error}");
+    boots(&mut ghost, (5, 0));
+    ghost.hear(&Signal::PowerLost(Node(0))).unwrap();
+    let error = vote(&mut ghost, 0, 2, (3, 0), 7).unwrap_err();
+    assert!(error.contains("below 5.r1"), "{error}");
+}
+
+#[test]
 fn what_everybody_says_that_it_applied_is_not_forgotten() {
     let mut ghost = Ghost::new(3, true);
     for slot in 0..130 {
