@@ -42,7 +42,8 @@ each one missing. All checks judge what becomes of it. A failure leaves a reprod
 `synod replay` runs.
 
 The ledger names each operation under way and each time between two, by class of files, and says \
-how often it was struck by what. Exit 3 when the budget of forks did not suffice.")]
+how often it was struck by what. Exit 3 when the budget of forks did not suffice, 4 when no check \
+of --only judged anything. A scenario that is there to fail a check that judges is refused.")]
 pub struct CrashPointsArgs {
     /// The scenario
     #[arg(value_name = "SCENARIO", default_value = USUAL)]
@@ -167,7 +168,7 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
     let mut source = shelf::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = spec_of(settings, drawn);
-    if let Some(check) = expected(&spec.plan.checks, &spec.jury, spec.checks) {
+    if let Some(check) = expected(&spec.plan, &spec.jury, spec.checks) {
         return Err(format!(
             "`{name}` is there to fail `{check}`, and only a run that passes can be struck: take a \
              scenario without `fails`, such as {USUAL}"

@@ -4,6 +4,7 @@ use super::*;
 use crate::glossary::names;
 use crate::plan::draw::draw;
 use crate::scenario::load::parse;
+use crate::subject::abd::Abd;
 
 const HEAD: &str = r#"
 format = 1
@@ -15,11 +16,14 @@ operations = 20
 after = "1s"
 "#;
 
+fn plan(step: &str) -> Plan {
+    let scenario = parse("x", &format!("{HEAD}{step}"), &[], &names());
+    draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 1)
+}
+
 /// A run of this one step: by all checks, by what clients see, by expectations alone, and by another
 /// check alone.
 fn records(step: &str) -> [RunRecord; 4] {
-    let scenario = parse("x", &format!("{HEAD}{step}"), &[], &names());
-    let plan = draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 1);
     [
         (Checks::All, Jury::default()),
         (Checks::Client, Jury::default()),
@@ -30,7 +34,7 @@ fn records(step: &str) -> [RunRecord; 4] {
         run(&RunSpec {
             checks,
             jury,
-            ..RunSpec::new(plan.clone())
+            ..RunSpec::new(plan(step))
         })
         .record
     })
@@ -64,4 +68,15 @@ fn one_that_is_met_takes_as_long_whoever_judges_and_counts_where_it_is_judged() 
         let judged = records.map(|record| record.checks.get(EXPECTATION).copied());
         assert_eq!(judged, [Some(1), None, Some(1), None]);
     }
+}
+
+#[test]
+fn what_a_subject_does_not_show_is_not_judged() {
+    let judged = |step| {
+        let record = run_judged(&RunSpec::new(plan(step)), &Abd, ()).record;
+        record.checks.get(EXPECTATION).copied()
+    };
+    let no_leader = judged(r#"expect = { no-leader = "all", for = "1s" }"#);
+    let ready = judged(r#"expect = { ready = "all", within = "1s" }"#);
+    assert_eq!((no_leader, ready), (None, Some(1)));
 }

@@ -16,7 +16,7 @@ use crate::check::jury::{CONTRACT, Jury};
 use crate::page::run as page;
 use crate::panics::caught;
 use crate::panics::is_own;
-use crate::plan::Checks;
+use crate::plan::Plan;
 use crate::run::{self, Recording, RunOutcome, RunSpec};
 use crate::scenario::value::name;
 use crate::shrink::case::Goal;
@@ -139,8 +139,7 @@ pub fn execute(
         line.strategy = Some(name(spec.plan.strategy).to_owned());
         line.planned = planned(&spec.plan, catalog::find(&spec.subject), outcome.in_weather);
         own_up(&mut line.record);
-        line.expected =
-            judge_expected(&spec.plan.checks, &spec.jury, spec.checks, &mut line.record);
+        line.expected = judge_expected(&spec.plan, &spec.jury, spec.checks, &mut line.record);
         if record == Recording::Nothing && origin.is_none() && chosen(spec.plan.seed, settings) {
             line.twice = true;
             verify(source, &spec, &outcome, &mut line);
@@ -360,23 +359,24 @@ fn own_up(record: &mut RunRecord) {
 /// Turns the verdict of a scenario that expects a failure: with it, the run passes. Says whether
 /// the failure came; none when none is expected.
 fn judge_expected(
-    checks: &Checks,
+    plan: &Plan,
     jury: &Jury,
     judging: run::Checks,
     record: &mut RunRecord,
 ) -> Option<bool> {
-    let expected = expected(checks, jury, judging)?;
+    let named = plan.checks.expect_failure.as_deref()?;
     let settled = record.verdict.is_failure() || record.verdict == Verdict::Pass;
     // A check, or a whole class of them.
-    let came = record.check.as_deref() == Some(expected)
-        || (record.verdict.is_failure() && record.verdict.name() == expected);
+    let came = record.check.as_deref() == Some(named)
+        || (record.verdict.is_failure() && record.verdict.name() == named);
     if settled && came {
         record.verdict = Verdict::Pass;
         return Some(true);
     }
+    let expected = expected(plan, jury, judging)?;
     let stayed_away =
         record.verdict == Verdict::Pass || record.check.as_deref() == Some(EXPECTED_FAILURE);
-    if stayed_away && checks.at_least_ppm >= 1_000_000 {
+    if stayed_away && plan.checks.at_least_ppm >= 1_000_000 {
         record.verdict = Verdict::Expectation;
         record.check = Some(EXPECTED_FAILURE.to_owned());
         record.message = Some(format!("`{expected}` was to fail, and did not"));
@@ -592,20 +592,53 @@ mod tests {
         }
     }
 
+    fn to_fail(expected: &str, at_least_ppm: u32) -> Plan {
+        let mut plan = crate::world::testing::plan(3);
+        (plan.checks.expect_failure, plan.checks.at_least_ppm) =
+            (Some(expected.to_owned()), at_least_ppm);
+        plan
+    }
+
+    #[test]
+    fn an_expectation_that_clients_cannot_see_need_not_fail_by_them() {
+        use crate::plan::{Expectation, Step, Verb, When};
+        let judge = |what, judging, verdict: Verdict| {
+            let mut plan = to_fail("expectation", 1_000_000);
+            let (within, throughout) = (None, None);
+            plan.script.push(Step {
+                line: 0,
+                when: When::Next,
+                verb: Verb::Expect {
+                    what,
+                    within,
+                    throughout,
+                },
+            });
+            let mut record = RunRecord::blank("a", 1, verdict);
+            judge_expected(&plan, &Jury::default(), judging, &mut record)
+        };
+        let hidden = || Expectation::NoLeader(crate::scenario::fault::Who::All);
+        let (all, client) = (run::Checks::All, run::Checks::Client);
+        assert_eq!(
+            [
+                judge(hidden(), client, Verdict::Pass),
+                judge(hidden(), client, Verdict::Expectation),
+                judge(hidden(), all, Verdict::Pass),
+                judge(Expectation::Operations(1), client, Verdict::Pass),
+            ],
+            [None, Some(true), Some(false), Some(false)]
+        );
+    }
+
     #[test]
     fn an_expected_failure_passes_and_its_absence_fails() {
-        let checks = |at_least_ppm| Checks {
-            expect_failure: Some("linearizability".to_owned()),
-            at_least_ppm,
-            milestones: Vec::new(),
-        };
         let record = |verdict, check: Option<&str>| RunRecord {
             check: check.map(str::to_owned),
             ..RunRecord::blank("a", 1, verdict)
         };
         let judge = |at_least, mut record: RunRecord| {
             let came = judge_expected(
-                &checks(at_least),
+                &to_fail("linearizability", at_least),
                 &Jury::default(),
                 run::Checks::All,
                 &mut record,
@@ -637,12 +670,8 @@ mod tests {
             (Some(false), Verdict::Safety)
         );
         let unjudged = |expected: &str, jury: &Jury, judging| {
-            let checks = Checks {
-                expect_failure: Some(expected.to_owned()),
-                at_least_ppm: 1_000_000,
-                milestones: Vec::new(),
-            };
-            judge_expected(&checks, jury, judging, &mut record(Verdict::Pass, None))
+            let plan = to_fail(expected, 1_000_000);
+            judge_expected(&plan, jury, judging, &mut record(Verdict::Pass, None))
         };
         let (prefix, everybody) = (Jury::only(["prefix"]), Jury::default());
         assert_eq!(

@@ -77,11 +77,10 @@ pub fn select(settings: &Settings) -> Result<Selection, String> {
         {
             check_subject(subject).map_err(|message| format!("{}: {message}", scenario.name))?;
         }
-        let checks = draw(&scenario, 0).checks;
         selection.demands.insert(
             scenario.name.clone(),
             demand(
-                &checks,
+                &draw(&scenario, 0),
                 subject_of(settings, &scenario),
                 &settings.only,
                 settings.judges.unwrap_or_default().checks(),

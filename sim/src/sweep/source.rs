@@ -5,18 +5,19 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use synod_reports::summary::Demand;
 
-use crate::check::jury::Jury;
+use crate::check::jury::{EXPECTATION, Jury};
 use crate::choices::{CERTAIN, Strategy};
-use crate::plan::{Distribution, Expectation, Network, Plan, Verb};
+use crate::plan::{Distribution, Network, Plan, Step, Verb};
 use crate::run::{Checks, RunOutcome, RunSpec};
 use crate::scenario::fault::{Fault, Moment, Who};
 use crate::subject::catalog::engine_of_the_library;
 use crate::subject::contract::Links;
 use crate::subject::declared::Contract;
 use crate::subject::kit::cell;
-use crate::subject::process::{Facts, Subject};
+use crate::subject::process::Subject;
 use crate::sweep::settings::{Judges, Target};
 use crate::time::Span;
+use crate::world::bookmark::is_shown;
 use crate::world::tally::{Effect, Milestone};
 
 /// What a reproducer says about itself, beside its plan.
@@ -120,28 +121,22 @@ impl Selection {
 }
 
 /// The failure that a scenario is there for: a check or a class. None when the check is named and
-/// does not judge, since then it cannot come.
+/// does not judge, or not all that the script expects, since then it need not come.
 #[must_use]
-pub fn expected<'a>(
-    checks: &'a crate::plan::Checks,
-    jury: &Jury,
-    judging: Checks,
-) -> Option<&'a str> {
-    let is_check = |name: &str| crate::run::checks().any(|check| check == name);
-    checks
-        .expect_failure
-        .as_deref()
-        .filter(|expected| crate::run::judges(expected, judging, jury) || !is_check(expected))
+pub fn expected<'a>(plan: &'a Plan, jury: &Jury, judging: Checks) -> Option<&'a str> {
+    let expected = plan.checks.expect_failure.as_deref()?;
+    let is_check = crate::run::checks().any(|check| check == expected);
+    let is_hidden =
+        |step: &Step| matches!(&step.verb, Verb::Expect { what, .. } if !what.is_client_visible());
+    let in_part =
+        expected == EXPECTATION && judging == Checks::Client && plan.script.iter().any(is_hidden);
+    (!is_check || crate::run::judges(expected, judging, jury) && !in_part).then_some(expected)
 }
 
 /// What a plan's checks ask of all runs of its scenario together, when this is the subject.
 #[must_use]
-pub fn demand(
-    checks: &crate::plan::Checks,
-    subject: Option<&dyn Subject>,
-    jury: &Jury,
-    judging: Checks,
-) -> Demand {
+pub fn demand(plan: &Plan, subject: Option<&dyn Subject>, jury: &Jury, judging: Checks) -> Demand {
+    let checks = &plan.checks;
     let can = |name: &String| {
         Milestone::named(name).is_none_or(|milestone| {
             // Where clients alone judge, nobody hears of facts.
@@ -157,7 +152,7 @@ pub fn demand(
         .collect();
     Demand {
         milestones,
-        expect_failure: expected(checks, jury, judging).map(str::to_owned),
+        expect_failure: expected(plan, jury, judging).map(str::to_owned),
         at_least_ppm: checks.at_least_ppm,
     }
 }
@@ -216,15 +211,7 @@ fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item
 /// Whether the steps of the script wait for what this subject shows. Where they do not, each is over
 /// at once or takes all its time, and its faults come when they need not find anything to do.
 fn sees_what_it_waits_for(plan: &Plan, subject: &dyn Subject) -> bool {
-    plan.script.iter().all(|step| match &step.verb {
-        Verb::Expect { what, .. } => match what {
-            Expectation::Leader(_) | Expectation::NoLeader(_) => subject.has_leader(),
-            Expectation::CaughtUp(_) => subject.tells_facts() != Facts::Nothing,
-            Expectation::Lag { .. } => subject.shows_media(),
-            _ => true,
-        },
-        _ => true,
-    })
+    plan.script.iter().all(|step| is_shown(&step.verb, subject))
 }
 
 /// Whether a fault can change anything for this subject, or for any.
@@ -347,6 +334,7 @@ fn weather(
 mod tests {
     use super::*;
     use crate::ids::{FaultNumber, Node};
+    use crate::plan::Expectation;
     use crate::plan::{Step, When};
     use crate::scenario::fault::{Aim, Boundary, MessageFault, Spots, Who};
     use crate::subject::abd::Abd;
@@ -356,11 +344,9 @@ mod tests {
 
     #[test]
     fn where_clients_judge_alone_no_fact_is_waited_for() {
-        let checks = crate::plan::Checks {
-            milestones: vec!["elected".to_owned(), "repaired".to_owned()],
-            ..crate::plan::Checks::default()
-        };
-        let asked = |judging| demand(&checks, Some(&Synod), &Jury::default(), judging).milestones;
+        let mut plan = testing::plan(3);
+        plan.checks.milestones = vec!["elected".to_owned(), "repaired".to_owned()];
+        let asked = |judging| demand(&plan, Some(&Synod), &Jury::default(), judging).milestones;
         assert_eq!(asked(Checks::All), ["elected", "repaired"]);
         assert_eq!(asked(Checks::Client), ["elected"]);
     }

@@ -2,7 +2,8 @@
 
 use crate::history::operation::Text;
 use crate::ids::Node;
-use crate::plan::{Plan, Verb};
+use crate::plan::{Expectation, Plan, Verb};
+use crate::subject::process::{Facts, Subject};
 use crate::time::Instant;
 
 use super::client::Finished;
@@ -28,6 +29,20 @@ impl Expecting {
             (Self::All | Self::Answers, Verb::Invoke { expect, .. }) => !expect.is_empty(),
             _ => false,
         }
+    }
+}
+
+/// Whether the subject shows what this step waits for, if it waits for anything.
+#[must_use]
+pub fn is_shown(verb: &Verb, subject: &dyn Subject) -> bool {
+    let Verb::Expect { what, .. } = verb else {
+        return true;
+    };
+    match what {
+        Expectation::Leader(_) | Expectation::NoLeader(_) => subject.has_leader(),
+        Expectation::CaughtUp(_) => subject.tells_facts() != Facts::Nothing,
+        Expectation::Lag { .. } => subject.shows_media(),
+        _ => true,
     }
 }
 

@@ -16,7 +16,7 @@ use crate::trace::observer::Observer;
 use crate::verdict::Failure;
 use synod_reports::record::Verdict;
 
-use super::bookmark::{Expecting, Phase, Running};
+use super::bookmark::{Expecting, Phase, Running, is_shown};
 use super::client::{Ask, Purpose};
 use super::due::Due;
 use super::node::{Doom, State};
@@ -102,7 +102,8 @@ impl<O: Observer> World<O> {
 
     fn begin_step(&mut self, verb: &Verb) -> Running {
         let now = self.stage.now;
-        self.script.judged += u64::from(self.script.expecting.judges(verb));
+        let is_judged = self.script.expecting.judges(verb) && is_shown(verb, self.subject);
+        self.script.judged += u64::from(is_judged);
         let mut running = Running {
             by: None,
             read_at: Some(now),
