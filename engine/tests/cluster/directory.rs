@@ -1,0 +1,94 @@
+//! A node's data directory in memory. Every completed operation is durable.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
+
+/// The files of one node.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Directory {
+    pub files: BTreeMap<FileName, Vec<u8>>,
+}
+
+impl Directory {
+    /// Reads a real directory.
+    pub fn load(path: &Path) -> Self {
+        let entries = std::fs::read_dir(path).expect("the fixture exists");
+        let files = entries.map(|entry| {
+            let entry = entry.expect("the fixture is readable");
+            let name = entry.file_name().to_str().and_then(FileName::new);
+            let bytes = std::fs::read(entry.path()).expect("the fixture is readable");
+            (name.expect("the engine chose the name"), bytes)
+        });
+        Self {
+            files: files.collect(),
+        }
+    }
+
+    /// Writes a real directory.
+    pub fn store(&self, path: &Path) {
+        std::fs::create_dir_all(path).expect("the folder can be created");
+        for (name, bytes) in &self.files {
+            std::fs::write(path.join(name.as_str()), bytes).expect("the file can be written");
+        }
+    }
+
+    /// The names that start with `prefix`, in ascending order.
+    pub fn names(&self, prefix: &str) -> Vec<FileName> {
+        let names = self.files.keys().copied();
+        names
+            .filter(|name| name.as_str().starts_with(prefix))
+            .collect()
+    }
+
+    /// The content of a file that must exist.
+    pub fn file(&mut self, name: FileName) -> &mut Vec<u8> {
+        self.files.get_mut(&name).expect("the file exists")
+    }
+
+    /// Executes one disk operation.
+    pub fn perform(&mut self, op: &DiskOp) -> Result<DiskOk, DiskError> {
+        let size = |bytes: u64| usize::try_from(bytes).expect("test files are small");
+        match op {
+            DiskOp::List => return Ok(DiskOk::Names(self.names(""))),
+            DiskOp::Length(file) => return Ok(DiskOk::Length(self.open(*file)?.len() as u64)),
+            DiskOp::Read {
+                file,
+                offset,
+                length,
+            } => {
+                let rest = self.open(*file)?.get(size(*offset)..).unwrap_or_default();
+                return Ok(DiskOk::Data(
+                    rest[..rest.len().min(*length as usize)].into(),
+                ));
+            }
+            DiskOp::Create(file) if self.files.contains_key(file) => return Err(DiskError::Exists),
+            DiskOp::Create(file) => drop(self.files.insert(*file, Vec::new())),
+            DiskOp::Write { file, offset, data } => {
+                let (start, end) = (size(*offset), size(*offset) + data.len());
+                let length = self.open(*file)?.len().max(end);
+                self.resize(*file, length)?;
+                self.open(*file)?[start..end].copy_from_slice(data);
+            }
+            DiskOp::Truncate { file, length } => self.resize(*file, size(*length))?,
+            DiskOp::Rename { from, to } => {
+                let bytes = self.files.remove(from).ok_or(DiskError::NotFound)?;
+                self.files.insert(*to, bytes);
+            }
+            DiskOp::Remove(file) => drop(self.files.remove(file).ok_or(DiskError::NotFound)?),
+            DiskOp::Sync(file) => drop(self.open(*file)?),
+            DiskOp::SyncDir => {}
+        }
+        Ok(DiskOk::Done)
+    }
+
+    fn open(&mut self, file: FileName) -> Result<&mut Vec<u8>, DiskError> {
+        self.files.get_mut(&file).ok_or(DiskError::NotFound)
+    }
+
+    fn resize(&mut self, file: FileName, length: usize) -> Result<(), DiskError> {
+        self.open(file)?.resize(length, 0);
+        Ok(())
+    }
+}

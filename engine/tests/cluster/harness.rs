@@ -1,0 +1,254 @@
+//! A deterministic cluster in memory: instant network, instant disks and one client.
+
+use std::collections::VecDeque;
+
+use synod_engine::codec::message;
+use synod_engine::codec::request::{decode_reply, encode_request};
+use synod_engine::config::Config;
+use synod_engine::ids::{ClientAddr, ClusterId, NodeId, Sequence, SessionId};
+use synod_engine::io::{Halt, Input, Output, Outputs};
+use synod_engine::key_value::{KeyValue, Operation, Returned};
+use synod_engine::message::{Message, Outcome, Request};
+use synod_engine::node::Node;
+use synod_engine::probe::Full;
+use synod_engine::time::{Mono, Now, Span, Wall};
+use synod_port::files::Bytes;
+
+use crate::directory::Directory;
+
+/// The settings of a node of three, with small segments and no automatic snapshots.
+pub fn config(node: u8) -> Config {
+    Config {
+        segment_bytes: 4096,
+        batch_bytes: 2048,
+        block_bytes: 512,
+        snapshot_slots: 0,
+        scrub_interval: Span(0),
+        ..Config::new(ClusterId(7), NodeId(node), 3)
+    }
+}
+
+/// One machine of the cluster.
+#[derive(Clone)]
+pub struct Machine {
+    pub config: Config,
+    pub directory: Directory,
+    /// The running process. `None` while the machine is down or after a halt.
+    pub node: Option<Node<KeyValue, Full>>,
+    pub halt: Option<Halt>,
+}
+
+/// The machines, the network between them and the clock.
+#[derive(Clone)]
+pub struct Cluster {
+    pub machines: Vec<Machine>,
+    /// Returns true for the messages (sender, receiver, content) that the network loses.
+    pub loses: fn(NodeId, NodeId, &Message) -> bool,
+    /// Every frame that a node or the client has sent.
+    pub frames: Vec<Bytes>,
+    now: Mono,
+    /// Outputs that are not executed yet, each with the index of its machine.
+    pending: VecDeque<(usize, Output)>,
+    replies: Vec<Outcome>,
+}
+
+impl Cluster {
+    /// A new cluster with all nodes started.
+    pub fn format(config: impl Fn(u8) -> Config) -> Self {
+        Self::open(&config, |node| Directory {
+            files: Node::<KeyValue, ()>::format(&config(node))
+                .into_iter()
+                .collect(),
+            ..Directory::default()
+        })
+    }
+
+    /// A cluster with all nodes started on existing directories.
+    pub fn open(config: impl Fn(u8) -> Config, directory: impl Fn(u8) -> Directory) -> Self {
+        let machine = |node| Machine {
+            config: config(node),
+            directory: directory(node),
+            node: None,
+            halt: None,
+        };
+        let mut cluster = Self {
+            machines: (0..config(0).nodes).map(machine).collect(),
+            loses: |_, _, _| false,
+            frames: Vec::new(),
+            now: Mono(0),
+            pending: VecDeque::new(),
+            replies: Vec::new(),
+        };
+        (0..cluster.machines.len()).for_each(|index| cluster.start(index));
+        cluster
+    }
+
+    /// Kills the node, if it runs, and starts it. Its boot proceeds when the cluster runs.
+    pub fn start(&mut self, index: usize) {
+        self.kill(index);
+        let machine = &mut self.machines[index];
+        let config = machine.config.clone();
+        let entropy = [config.node.0 + 1; 32];
+        machine.node = Some(Node::new(config, KeyValue::new(), Full::new(None)));
+        machine.halt = None;
+        self.step(index, Input::Boot { entropy });
+    }
+
+    /// Kills the node and drops its pending outputs.
+    pub fn kill(&mut self, index: usize) {
+        self.machines[index].node = None;
+        self.pending.retain(|(owner, _)| *owner != index);
+    }
+
+    /// Gives one input to the node, if it runs.
+    pub fn step(&mut self, index: usize, input: Input<'_>) {
+        let now = Now {
+            mono: self.now,
+            wall: Wall(0),
+        };
+        let mut outputs = Outputs::new();
+        if let Some(node) = &mut self.machines[index].node {
+            node.step(now, input, &mut outputs);
+            node.probe_mut().drain().for_each(drop);
+        }
+        self.pending
+            .extend(outputs.into_iter().map(|output| (index, output)));
+    }
+
+    /// Runs the cluster for `millis` of virtual time.
+    pub fn run(&mut self, millis: u64) {
+        let end = self.now + Span::from_millis(millis);
+        loop {
+            while let Some((index, output)) = self.pending.pop_front() {
+                self.execute(index, output);
+            }
+            let deadlines = self.machines.iter().enumerate();
+            let deadlines = deadlines
+                .filter_map(|(index, machine)| Some((machine.node.as_ref()?.deadline()?, index)));
+            let Some((deadline, index)) = deadlines.min().filter(|(at, _)| *at <= end) else {
+                self.now = end;
+                return;
+            };
+            self.now = self.now.max(deadline);
+            self.step(index, Input::Deadline);
+        }
+    }
+
+    fn execute(&mut self, index: usize, output: Output) {
+        let from = self.machines[index].config.node;
+        match output {
+            Output::Send { to, bytes } => {
+                let (_, message) = message::decode(&bytes).expect("nodes send valid frames");
+                if !(self.loses)(from, to, &message) {
+                    self.step(
+                        to.0.into(),
+                        Input::Message {
+                            from,
+                            bytes: &bytes,
+                        },
+                    );
+                }
+                self.frames.push(bytes);
+            }
+            Output::Reply { bytes, .. } => {
+                let (_, reply) = decode_reply(&bytes).expect("nodes send valid frames");
+                self.replies.push(reply.outcome);
+                self.frames.push(bytes);
+            }
+            Output::Disk { op, what } => {
+                let result = self.machines[index].directory.perform(&what);
+                self.step(index, Input::Disk { op, result });
+            }
+            Output::Ready => {}
+            Output::Halt(halt) => {
+                self.kill(index);
+                self.machines[index].halt = Some(halt);
+            }
+        }
+    }
+
+    /// Sends a request to one node and returns the reply, if one comes within a millisecond.
+    pub fn send(&mut self, index: usize, request: &Request) -> Option<Outcome> {
+        let cluster = self.machines[index].config.cluster;
+        let bytes = encode_request(&mut Vec::new(), cluster, request);
+        self.replies.clear();
+        let from = ClientAddr(1);
+        self.step(
+            index,
+            Input::Request {
+                from,
+                bytes: &bytes,
+            },
+        );
+        self.frames.push(bytes);
+        self.run(1);
+        self.replies.pop()
+    }
+
+    /// Retries a request at each node in turn. Returns `None` after about ten virtual seconds.
+    pub fn ask(&mut self, request: &Request) -> Option<Outcome> {
+        for _ in 0..500 {
+            for index in 0..self.machines.len() {
+                match self.send(index, request) {
+                    None | Some(Outcome::NotLeader { .. } | Outcome::Busy) => {}
+                    outcome => return outcome,
+                }
+            }
+            self.run(17);
+        }
+        None
+    }
+
+    /// Opens a session.
+    pub fn register(&mut self) -> SessionId {
+        match self.ask(&Request::Register { nonce: 1 }) {
+            Some(Outcome::Registered(session)) => session,
+            other => panic!("the registration ended with {other:?}"),
+        }
+    }
+
+    /// Appends `suffix` to the value of `key` and waits for the acknowledgement.
+    pub fn append(&mut self, session: SessionId, sequence: u64, key: &str, suffix: &[u8]) {
+        let key = key.as_bytes();
+        let outcome = self.ask(&write(session, sequence, Operation::Append { key, suffix }));
+        assert!(
+            matches!(outcome, Some(Outcome::Done { .. })),
+            "request {sequence} ended with {outcome:?}"
+        );
+    }
+
+    /// Reads the value of `key`; an absent key reads as empty. `None` if the cluster does not answer.
+    pub fn get(&mut self, key: &str) -> Option<Vec<u8>> {
+        let key = key.as_bytes();
+        let (nonce, operation) = (2, encoded(Operation::Get { key }));
+        let Outcome::Read { result, .. } = self.ask(&Request::Read { nonce, operation })? else {
+            panic!("a read got the reply of another request");
+        };
+        let Some(Returned::Value(value)) = Returned::decode(&result) else {
+            panic!("a get returned {result:?}");
+        };
+        Some(value.unwrap_or_default().to_vec())
+    }
+
+    /// The corruption that the node is repairing, if any.
+    pub fn repairs(&self, index: usize) -> Option<Halt> {
+        let node = self.machines[index].node.as_ref();
+        node.expect("the node runs").repairs()
+    }
+}
+
+/// The request of a client that has received all earlier replies of its session.
+pub fn write(session: SessionId, sequence: u64, operation: Operation<'_>) -> Request {
+    Request::Apply {
+        session,
+        sequence: Sequence(sequence),
+        answered_below: Sequence(sequence),
+        operation: encoded(operation),
+    }
+}
+
+fn encoded(operation: Operation<'_>) -> Bytes {
+    let mut bytes = Vec::new();
+    operation.encode(&mut bytes);
+    bytes.into()
+}
