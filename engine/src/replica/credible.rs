@@ -14,7 +14,22 @@ pub const LEAP_MAX: u64 = 1 << 32;
 /// A vote, and a value that was chosen out of order, is believed up to so many slots above the chosen
 /// prefix of whoever tells of it, or above all that is known to be chosen here: who is far behind may know
 /// what the others still lack.
+///
+/// Senders keep to the same bound. An acceptor ignores an accept that is further ahead of its own commit
+/// index, and a page of a promise ends before such an accept.
 pub const SPAN_MAX: u64 = 1 << 20;
+
+/// Ends a page of a promise before its first accept that is more than [`SPAN_MAX`] slots above `base`,
+/// and returns that slot as the start of the next page.
+///
+/// An acceptor can hold such an accept because its commit index fell back at a restart, or because
+/// release 0.1.0 wrote its log.
+pub(super) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<Slot> {
+    let near = votes.partition_point(|vote| vote.slot.since(base) <= SPAN_MAX);
+    let next = votes.get(near).map(|vote| vote.slot);
+    votes.truncate(near);
+    next
+}
 
 impl<M: StateMachine, P> Replica<M, P> {
     /// Whether a peer can have said this to this node.

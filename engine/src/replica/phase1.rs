@@ -1,5 +1,6 @@
 //! Elections and phase 1: canvass, campaign, promise, and the takeover.
 
+use super::credible::end_page_within_span;
 use super::desk::Key;
 use super::{Replica, WITNESS_PATIENCE};
 use crate::bugs::Bug;
@@ -252,7 +253,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         } else {
             self.config.message_bytes
         };
-        let (votes, next) = self.votes_page(slot, bytes.into());
+        let (mut votes, next) = self.votes_page(slot, bytes.into());
+        let base = slot.max(self.learner.chosen_below());
+        let next = end_page_within_span(&mut votes, base).or(next);
         let promise = Message::Promise {
             ballot,
             from: slot,

@@ -1,6 +1,7 @@
 //! The votes of a replica: cast, kept, and acknowledged once they are durable.
 
 use super::Replica;
+use super::credible::SPAN_MAX;
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
@@ -89,7 +90,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.tell_chosen(from, slot, fx);
             return;
         }
-        if self.lost.is_some() || (from != self.config.node && self.is_behind()) {
+        if self.lost.is_some() || (from != self.config.node && !self.has_room_for(slot)) {
             return;
         }
         let covered = self.outbox.has_promise(ballot);
@@ -147,6 +148,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 }
             }
         }
+    }
+
+    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an ignored one.
+    fn has_room_for(&self, slot: Slot) -> bool {
+        !self.is_behind() && slot.since(self.learner.chosen_below()) <= SPAN_MAX
     }
 
     /// Whether this node durably voted so, as far as it still knows: its vote may have risen since,

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use synod_engine::codec::message;
 use synod_engine::codec::request::{decode_reply, encode_request};
 use synod_engine::config::Config;
-use synod_engine::ids::{ClientAddr, ClusterId, NodeId, Sequence, SessionId};
+use synod_engine::ids::{Ballot, ClientAddr, ClusterId, Incarnation, NodeId, Sequence, SessionId};
 use synod_engine::io::{Halt, Input, Output, Outputs};
 use synod_engine::key_value::{KeyValue, Operation, Returned};
 use synod_engine::message::{Message, Outcome, Request};
@@ -161,10 +161,30 @@ impl Cluster {
             }
             Output::Ready => {}
             Output::Halt(halt) => {
+                let machine = &mut self.machines[index];
+                machine.halt = Some(halt);
                 self.kill(index);
-                self.machines[index].halt = Some(halt);
             }
         }
+    }
+
+    /// Delivers a message in the name of the peer `from`, and returns the messages that follow at once.
+    pub fn inject(&mut self, from: u8, to: usize, message: &Message) -> Vec<Message> {
+        let (from, cluster) = (NodeId(from), self.machines[to].config.peer_cluster());
+        let bytes = message::encode(&mut Vec::new(), cluster, from, Incarnation(1), message);
+        let before = self.frames.len();
+        self.step(
+            to,
+            Input::Message {
+                from,
+                bytes: &bytes,
+            },
+        );
+        self.run(0);
+        let frames = self.frames[before..].iter();
+        frames
+            .filter_map(|bytes| Some(message::decode(bytes).ok()?.1))
+            .collect()
     }
 
     /// Sends a request to one node and returns the reply, if one comes within a millisecond.
@@ -234,6 +254,23 @@ impl Cluster {
     pub fn repairs(&self, index: usize) -> Option<Halt> {
         let node = self.machines[index].node.as_ref();
         node.expect("the node runs").repairs()
+    }
+}
+
+/// A cluster of three in which only node 1 runs. The test plays its peers.
+pub fn lone_follower() -> Cluster {
+    let mut cluster = Cluster::format(config);
+    cluster.kill(0);
+    cluster.kill(2);
+    cluster.run(0);
+    cluster
+}
+
+/// The ballot of `node` in `round`.
+pub const fn ballot(round: u64, node: u8) -> Ballot {
+    Ballot {
+        round,
+        node: NodeId(node),
     }
 }
 

@@ -1,6 +1,6 @@
-//! Tests of whole clusters. They use only the public API that release 0.1.0 already had, so each can
-//! also be run against that release.
+//! Tests of whole clusters, through the public API alone.
 
 mod directory;
+mod far_accepts;
 mod harness;
 mod released;
