@@ -79,7 +79,10 @@ fn run(
                         node.step(now(), Input::Disk { op, result }, &mut outputs);
                     }
                     Output::Ready => {}
-                    Output::Halt(halt) => return Err(io::Error::other(halt)),
+                    Output::Halt(halt) => {
+                        let detail = node.unsupported().map(io::Error::other);
+                        return Err(detail.unwrap_or_else(|| io::Error::other(halt)));
+                    }
                 }
             }
         }

@@ -8,6 +8,7 @@
 
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, OpId};
 
+use crate::codec::Malformed;
 use crate::ids::{ClientAddr, NodeId, Slot};
 
 /// What happens to a node.
@@ -99,8 +100,12 @@ pub enum Halt {
     /// The state machine does not read what one wrote, here or at a peer.
     #[error("the state machine does not read a snapshot: was that written by another version?")]
     SnapshotForeign,
-    /// The files belong to another cluster or node, or to a format that this build does not read.
-    #[error("the files belong to another cluster or node, or to another format version")]
+    /// The files belong to another cluster or node, or this version cannot decode a file, a log record or a
+    /// committed command. [`Node::unsupported`](crate::node::Node::unsupported) locates a record or command.
+    #[error(
+        "the data belongs to another cluster or node, or has a format, record or command that is unknown to \
+         this version"
+    )]
     Foreign,
     /// The log says that this slot is chosen, and not with what.
     #[error("slot {0} is chosen, and the log does not say with what")]
@@ -124,6 +129,38 @@ pub enum Halt {
     /// agreed on, and nobody can say which. It halts at each boot from then on.
     #[error("two values are chosen in slot {0}")]
     TwoValuesChosen(Slot),
+}
+
+/// Intact data that this version cannot decode, most likely because a newer version wrote it.
+///
+/// Skipping such data would make replicas diverge, and repairing it would destroy it. The node halts with
+/// [`Halt::Foreign`] and leaves the data in place for a version that knows it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Unsupported {
+    /// A command in a committed batch. No command of the batch was applied.
+    #[error(
+        "slot {slot} holds a command that this version cannot decode ({cause}); upgrade this node"
+    )]
+    Command {
+        /// The slot of the batch.
+        slot: Slot,
+        /// The decoding error.
+        cause: Malformed,
+    },
+    /// A log record with a valid checksum.
+    #[error(
+        "log segment {segment}, sector {sector} holds a record that this version cannot decode ({cause}); \
+         upgrade this node"
+    )]
+    Record {
+        /// The segment's number.
+        segment: u64,
+        /// The first sector of the record's group.
+        sector: u32,
+        /// The decoding error.
+        cause: Malformed,
+    },
 }
 
 /// Who takes the outputs of a step, in their order: a vector, or a host's own queues.

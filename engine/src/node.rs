@@ -15,7 +15,7 @@ use crate::config::Config;
 use crate::contract;
 use crate::effects::{Effects, To};
 use crate::ids::{ClientAddr, Incarnation, NodeId};
-use crate::io::{Halt, Input, Output, Sink};
+use crate::io::{Halt, Input, Output, Sink, Unsupported};
 use crate::log::disk::{Disk, Ops};
 use crate::log::segment::VALUE_MAX;
 use crate::log::store::{self, Store, Told};
@@ -198,6 +198,14 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     pub fn repairs(&self) -> Option<Halt> {
         let replica = self.replica.as_ref()?;
         self.damage.filter(|_| replica.has_lost_votes())
+    }
+
+    /// The log record or committed command that this version cannot decode, after a halt with
+    /// [`Halt::Foreign`].
+    #[must_use]
+    pub fn unsupported(&self) -> Option<Unsupported> {
+        let command = self.replica.as_ref().and_then(Replica::unsupported);
+        command.or_else(|| self.store.as_ref()?.unsupported())
     }
 
     /// The files that the node has a use for; none before recovery is over. Others may be there while

@@ -88,7 +88,18 @@ impl BatchBuilder {
     }
 }
 
-/// The commands of a value, in order, up to its end or to what is none.
+/// Checks that the whole value consists of commands that this version knows.
+#[inline]
+pub(crate) fn validate(value: &Value) -> Result<(), Malformed> {
+    let mut from = Reader::new(&value.0);
+    while !from.is_empty() {
+        command(&mut from)?;
+    }
+    Ok(())
+}
+
+/// The commands of a value, in order, up to the first that does not decode. A replica halts instead of
+/// applying a value that has such a command.
 #[inline]
 pub fn commands(value: &Value) -> impl Iterator<Item = Command<'_>> {
     let mut from = Reader::new(&value.0);

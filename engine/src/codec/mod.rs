@@ -24,7 +24,7 @@ pub mod request;
 pub(crate) mod wire;
 
 /// Why bytes do not decode.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 pub enum Malformed {
     /// They end too early.
     #[error("the bytes end too early")]

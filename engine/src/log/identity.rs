@@ -29,6 +29,15 @@ impl Identity {
         meaning: MEANING,
     };
 
+    /// The identity of no node.
+    pub(crate) const UNKNOWN: Self = Self {
+        cluster: ClusterId(0),
+        node: NodeId(0),
+        nodes: 0,
+        sessions: 0,
+        meaning: MEANING,
+    };
+
     /// Where it stands in the first sector of a file.
     const PLACE: usize = 56;
 

@@ -9,14 +9,14 @@ use crate::bugs::Bug;
 use crate::config::SECTOR;
 use crate::contract;
 use crate::ids::Slot;
-use crate::io::Halt;
+use crate::io::{Halt, Unsupported};
 use crate::log::archive::{self, Filed};
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, Ended, Progress, Script};
 use crate::log::fetched;
 use crate::log::identity::Identity;
 use crate::log::promise::{Copy, generation_in};
-use crate::log::replay::Replayed;
+use crate::log::replay::{Replayed, undecodable_record};
 use crate::log::segment::{Header, log_name, name, number_in};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
@@ -248,6 +248,12 @@ impl Recovery {
 
     pub(crate) const fn deadline(&self) -> Option<Mono> {
         self.backoff.until()
+    }
+
+    /// The first intact record of the segments read so far that this version cannot decode.
+    pub(crate) fn unsupported(&self) -> Option<Unsupported> {
+        let mut segments = self.segments.iter();
+        segments.find_map(|(number, bytes)| undecodable_record(*number, bytes))
     }
 
     /// Roughly the bytes that were read so far.

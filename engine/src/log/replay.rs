@@ -16,7 +16,7 @@ use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
-use crate::io::Halt;
+use crate::io::{Halt, Unsupported};
 use crate::log::archive::Base;
 use crate::log::identity::Identity;
 use crate::log::sector::{self, Head, Sector, is_zero};
@@ -99,6 +99,27 @@ pub(crate) fn begun_anew<'a>(
     };
     let numbers = segments.map(|(number, _)| *number);
     numbers.filter(|one| (first..last).contains(&one)).collect()
+}
+
+/// The first record in a whole group of this segment that does not decode. It needs no header.
+pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupported> {
+    let segment = Segment {
+        header: Header::unknown(number),
+        limit: NO_CUT,
+        sectors: sectors(number, bytes, &mut ()),
+    };
+    (1..segment.end()).find_map(|start| {
+        let Sector::Sound(head, _) = segment.sector(start) else {
+            return None;
+        };
+        let payload = segment.payload(start..whole(&segment, start, head.group)?);
+        let cause = record::records(&payload).find_map(Result::err)?;
+        Some(Unsupported::Record {
+            segment: number,
+            sector: index(start),
+            cause,
+        })
+    })
 }
 
 /// What a segment holds, as far as it matters for when it may go.

@@ -56,6 +56,19 @@ impl Grid {
 }
 
 impl Header {
+    /// Stands in for a header that is corrupt or missing. It claims nothing; its length of 0 marks it.
+    pub(crate) const fn unknown(number: u64) -> Self {
+        Self {
+            identity: Identity::UNKNOWN,
+            number,
+            first: 0,
+            synced: 0,
+            cut: NO_CUT,
+            sectors: 0,
+            grid: Grid::SECTORS,
+        }
+    }
+
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
         let start = out.len();
         out.resize(start + SECTOR, 0);

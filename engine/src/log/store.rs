@@ -11,7 +11,7 @@ use crate::config::Config;
 use crate::contract;
 use crate::effects::Rewritten;
 use crate::ids::{Ballot, Incarnation, Lsn, Slot};
-use crate::io::Halt;
+use crate::io::{Halt, Unsupported};
 use crate::log::archive::Archive;
 use crate::log::backoff::LONGEST;
 use crate::log::disk::{Disk, Ended};
@@ -37,6 +37,8 @@ pub(crate) struct Store {
     scrub_interval: Span,
     scrub_bytes: u32,
     phase: Phase,
+    /// The record that stopped recovery.
+    unsupported: Option<Unsupported>,
 }
 
 #[derive(Clone, Debug)]
@@ -108,6 +110,7 @@ impl Store {
             scrub_interval: config.scrub_interval,
             scrub_bytes: config.scrub_bytes,
             phase: Phase::Reading(Recovery::start(identity, sectors, disk)),
+            unsupported: None,
         }
     }
 
@@ -133,6 +136,7 @@ impl Store {
                     None
                 }
                 Err(halt) => {
+                    self.unsupported = recovery.unsupported();
                     self.phase = Phase::Stopped;
                     Some(Told::Halt(halt))
                 }
@@ -331,6 +335,11 @@ impl Store {
         let files = writer.files().chain(keeper.all_files());
         let files = files.chain(archive.files()).chain(fetched.file());
         Some(files.chain(ruins.iter().copied()).collect())
+    }
+
+    /// The record that this version cannot decode, if one stopped recovery.
+    pub(crate) const fn unsupported(&self) -> Option<Unsupported> {
+        self.unsupported
     }
 
     /// Whether all records and promises that were asked for are durable.

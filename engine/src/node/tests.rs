@@ -371,7 +371,7 @@ fn a_peer_that_sends_what_no_log_can_hold_breaks_a_contract() {
 fn a_damaged_catch_up_reply_is_dropped_or_with_the_bug_believed() {
     let reply = Message::CatchUpReply {
         from: Slot(0),
-        values: vec![Value(vec![1; 40].into())],
+        values: vec![Value::with_operation(&[1; 40])],
         chosen_below: Slot(1),
     };
     let cluster = config(1, 3).peer_cluster();

@@ -3,13 +3,13 @@
 use super::Replica;
 use super::desk::Key;
 use crate::bugs::Bug;
-use crate::codec::command::commands;
+use crate::codec::command::{self, commands};
 use crate::command::{Command, Value};
 use crate::contract;
 use crate::effects::Effects;
 use crate::fact::Fact;
 use crate::ids::{Ballot, ClientAddr, NodeId, Place, Slot};
-use crate::io::Halt;
+use crate::io::{Halt, Unsupported};
 use crate::message::RequestId;
 use crate::probe::Probe;
 use crate::record::Record;
@@ -208,6 +208,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     pub(super) fn apply(&mut self, now: Mono, slot: Slot, value: &Value, fx: &mut Effects) {
         self.executor.enter(slot, now, &mut self.probe);
+        if let Err(cause) = command::validate(value) {
+            self.unsupported
+                .get_or_insert(Unsupported::Command { slot, cause });
+        }
+        // The rest of this step executes nothing either, and the halt discards its effects.
+        if self.unsupported.is_some() {
+            fx.halt = Some(Halt::Foreign);
+            return;
+        }
         if value.is_noop()
             && self
                 .probe
@@ -215,8 +224,6 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         {
             self.answer_oldest(slot, fx);
         }
-        // A batch that does not decode was never proposed by an honest leader; it means the same to
-        // everybody: nothing.
         let batch = (0..=u16::MAX).zip(commands(value));
         let turned = self.executor.is_salted();
         if self.probe.flip(Bug::HashOrderLeaks, false, turned) {

@@ -36,6 +36,7 @@ use crate::contract;
 use crate::dice::Dice;
 use crate::effects::{Effects, To};
 use crate::ids::{Ballot, ClientAddr, Incarnation, Lsn, NodeId, Slot};
+use crate::io::Unsupported;
 use crate::message::{Message, Request};
 use crate::outbox::{Ack, Outbox};
 use crate::probe::Probe;
@@ -94,6 +95,8 @@ pub struct Replica<M, P> {
     frozen: Option<Frozen<M>>,
     /// The log was damaged: this node is no witness yet.
     lost: Option<Lost>,
+    /// The committed command that halted this replica.
+    unsupported: Option<Unsupported>,
     /// From there on the candidate of the promised ballot asked for votes when it was last given time.
     asked_from: Slot,
     /// The highest ballot that was ever seen, its own included; campaigns start above it.
@@ -168,6 +171,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             overruled: Overruled::default(),
             frozen: None,
             lost: None,
+            unsupported: None,
             asked_from: Slot(0),
             seen: recovered.promised,
             led: None,
@@ -370,6 +374,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Whether a snapshot is on its way to the disk.
     pub(crate) const fn is_saving(&self) -> bool {
         self.snapshots.saving.is_some()
+    }
+
+    /// The committed command that this version cannot decode, after a halt with
+    /// [`Halt::Foreign`](crate::io::Halt::Foreign).
+    #[must_use]
+    pub const fn unsupported(&self) -> Option<Unsupported> {
+        self.unsupported
     }
 
     /// What the replica strives for.

@@ -36,6 +36,8 @@ pub struct Machine {
     /// The running process. `None` while the machine is down or after a halt.
     pub node: Option<Node<KeyValue, Full>>,
     pub halt: Option<Halt>,
+    /// The text of `Node::unsupported` at the halt.
+    pub halt_detail: Option<String>,
 }
 
 /// The machines, the network between them and the clock.
@@ -70,6 +72,7 @@ impl Cluster {
             directory: directory(node),
             node: None,
             halt: None,
+            halt_detail: None,
         };
         let mut cluster = Self {
             machines: (0..config(0).nodes).map(machine).collect(),
@@ -162,6 +165,8 @@ impl Cluster {
             Output::Ready => {}
             Output::Halt(halt) => {
                 let machine = &mut self.machines[index];
+                let unsupported = machine.node.as_ref().and_then(Node::unsupported);
+                machine.halt_detail = unsupported.map(|detail| detail.to_string());
                 machine.halt = Some(halt);
                 self.kill(index);
             }

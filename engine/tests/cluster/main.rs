@@ -4,3 +4,4 @@ mod directory;
 mod far_accepts;
 mod harness;
 mod released;
+mod unknown_kinds;

@@ -34,7 +34,11 @@ impl Recovery {
         }
         let (segments, snapshots) = (self.segments.clone(), std::mem::take(&mut self.snapshots));
         let snapshots: Vec<Filed> = snapshots.into_values().collect();
-        match self.whole(copy, snapshots.clone(), probe) {
+        let found = self.whole(copy, snapshots.clone(), probe);
+        self.segments.clone_from(&segments);
+        match found {
+            // An intact record of a newer version is not corruption, and a repair would destroy it.
+            Err(_) if self.unsupported().is_some() => Err(Halt::Foreign),
             Err(why @ (Halt::LogDamaged { .. } | Halt::SnapshotLost))
                 if self.identity.others_elect() =>
             {

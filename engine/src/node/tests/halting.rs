@@ -42,7 +42,7 @@ fn contradicted<P: Probe + Clone>(probe: P) -> Host<P> {
     for value in ["a", "a", "b"] {
         let reply = Message::CatchUpReply {
             from: Slot(0),
-            values: vec![Value(value.as_bytes().into())],
+            values: vec![Value::with_operation(value.as_bytes())],
             chosen_below: Slot(1),
         };
         assert_eq!(hears(&mut host, 0, &reply), 0);

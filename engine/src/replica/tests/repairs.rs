@@ -4,7 +4,7 @@ use super::*;
 
 /// The value of a slot.
 fn value(slot: u64) -> Value {
-    Value([u8::try_from(slot).expect("few")].into())
+    Value::with_operation(&slot.to_le_bytes())
 }
 
 /// What is left of a log in which slots 0 to 5 were voted for, and 0 to 4 chosen, when this slot's vote is lost.
