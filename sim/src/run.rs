@@ -438,6 +438,7 @@ impl<J: Judge> Run<J> {
         let recorded = self.world.observer_mut().1.take();
         let (recorder, (teller, spacetime)) =
             recorded.map_or((None, (None, None)), |(one, two)| (Some(one), two));
+        let spacetime = spacetime.map(|it| it.ended(self.world.messages_in_flight()));
         let history = recorder.map(Recorder::into_history);
         let (tale, mut replicas) = teller.map(Teller::into_lines).unwrap_or_default();
         if self.world.is_healed() {

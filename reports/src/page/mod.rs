@@ -4,6 +4,7 @@
 //! it that needs no network, and [`perfetto`] writes the same for a viewer of traces.
 
 pub mod html;
+mod in_flight;
 pub mod model;
 pub mod narrow;
 pub mod perfetto;

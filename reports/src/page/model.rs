@@ -163,9 +163,9 @@ pub struct Message {
     pub to: u16,
     /// Which kind.
     pub kind: u16,
-    /// When it was sent; none: what arrived is not what anybody sent.
+    /// When it was sent; `None` if that was before the window.
     pub sent: Option<At>,
-    /// When it arrived, each time; never: it was lost, or was under way at the end.
+    /// When each copy arrived. Empty if it was lost or is listed by [`Page::in_flight`].
     pub delivered: Vec<At>,
     /// The first and the last slot that it is about.
     pub slots: Option<(u64, u64)>,

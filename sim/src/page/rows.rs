@@ -100,15 +100,13 @@ impl<'a> Rows<'a> {
                 });
             }
             What::Delivered { from, to, sent } => {
-                let known = sent.and_then(|number| self.sent.get(&number));
-                if let Some(message) = known.and_then(|place| self.messages.get_mut(*place)) {
-                    message.delivered.push(at(row.stamp));
+                if self.complete(row) {
                     return;
                 }
                 let kind = if sent.is_some() {
                     "sent before the window"
                 } else {
-                    "damaged"
+                    "message"
                 };
                 self.messages.push(Message {
                     from: (self.lane_of)(*from),
@@ -120,6 +118,21 @@ impl<'a> Rows<'a> {
             }
             what => self.happens(row.stamp, what),
         }
+    }
+
+    /// If `row` delivers a message that was collected, adds the delivery to it and returns true.
+    pub(super) fn complete(&mut self, row: &Row) -> bool {
+        let What::Delivered {
+            sent: Some(sent), ..
+        } = row.what
+        else {
+            return false;
+        };
+        let Some(&place) = self.sent.get(&sent) else {
+            return false;
+        };
+        self.messages[place].delivered.push(at(row.stamp));
+        true
     }
 
     fn happens(&mut self, stamp: Stamp, what: &What) {

@@ -153,7 +153,12 @@ fn draw(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) 
     let first = last.saturating_sub(most);
     let mut rows = Rows::new(&place, seen.before().clone());
     let mut before = rows.portraits.clone();
+    let mut late_deliveries = 0;
     for (number, row) in shown.enumerate() {
+        // Without its delivery, a message that arrives after the window would be drawn as lost.
+        if number >= last && rows.complete(row) {
+            late_deliveries += 1;
+        }
         if number < first
             && let Some(event) = row.what.as_event()
         {
@@ -169,7 +174,7 @@ fn draw(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) 
         }
     }
     page.window.before = seen.forgotten() + first as u64;
-    page.window.behind = (total - last) as u64;
+    page.window.behind = (total - last - late_deliveries) as u64;
     if page.window.before == 0 {
         page.window.from = At::default();
     }
@@ -184,6 +189,7 @@ fn draw(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) 
     page.messages = rows.messages;
     page.happenings = rows.happenings;
     page.narrow(rows_max);
+    page.mark_in_flight(seen.in_flight());
 }
 
 /// All operations of which the call was kept.
@@ -411,7 +417,7 @@ mod tests {
     fn a_window_begins_with_what_the_replicas_had_become() {
         let outcome = storm(0, None);
         let (whole, part) = (page(&outcome, usize::MAX), page(&outcome, 500));
-        assert!(part.messages.len() + part.happenings.len() <= 500);
+        assert!(part.messages.len() + part.happenings.len() - part.in_flight().len() <= 500);
         assert!(part.window.before > 0 && part.window.from > whole.window.from);
         let mut states = whole.states.clone();
         for one in whole

@@ -8,6 +8,12 @@ use crate::trace::event::{Event, Stamp};
 pub trait Observer: Clone {
     /// Something happened. `Break` ends the run: a violation was found.
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()>;
+
+    /// Called right before each [`Event::Delivered`] with the event number of that message's
+    /// [`Event::Sent`]. Content cannot identify a message: retries have the same bytes, and
+    /// corruption changes them. An observer that wraps another one must forward this call.
+    #[inline]
+    fn before_delivery(&mut self, _sent: u64) {}
 }
 
 /// Watches nothing.
@@ -28,6 +34,12 @@ impl<One: Observer, Two: Observer> Observer for (One, Two) {
             one
         }
     }
+
+    #[inline]
+    fn before_delivery(&mut self, sent: u64) {
+        self.0.before_delivery(sent);
+        self.1.before_delivery(sent);
+    }
 }
 
 /// Watches, if there is somebody.
@@ -37,5 +49,12 @@ impl<Some: Observer> Observer for Option<Some> {
         self.as_mut().map_or(ControlFlow::Continue(()), |observer| {
             observer.on(stamp, event)
         })
+    }
+
+    #[inline]
+    fn before_delivery(&mut self, sent: u64) {
+        if let Some(observer) = self {
+            observer.before_delivery(sent);
+        }
     }
 }

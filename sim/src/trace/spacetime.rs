@@ -4,7 +4,7 @@
 //! The newest four million rows are kept. Of older ones there stays what lasts (who led, which fault
 //! held) and what each replica had become. Sealed parts are shared, so a copy costs little.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::{self, Formatter};
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use synod_port::files::DiskError;
 
 use crate::ids::{Client, Endpoint, Node};
 use crate::subject::process::{Claim, Subject};
-use crate::trace::event::{BallotPair, Event, Fact, Stamp, value_hash};
+use crate::trace::event::{BallotPair, Event, Fact, Fate, Stamp};
 use crate::trace::observer::Observer;
 use crate::trace::portrait::Portraits;
 
@@ -21,8 +21,6 @@ use crate::trace::portrait::Portraits;
 const SEALED: usize = 4_096;
 /// So many sealed parts are kept.
 const PARTS_MAX: usize = 1_000;
-/// Of so many messages under way the content is remembered; then the older half is forgotten.
-const UNDER_WAY_MAX: usize = 16_384;
 
 /// What happened.
 #[derive(Clone, Debug)]
@@ -46,7 +44,7 @@ pub enum What {
         from: Endpoint,
         /// To.
         to: Endpoint,
-        /// Which one: the number of its sending. None: nobody sent these bytes.
+        /// The event number of its send; `None` if [`Observer::before_delivery`] was not called.
         sent: Option<u64>,
     },
     /// A process started.
@@ -98,9 +96,6 @@ pub struct Row {
     pub what: What,
 }
 
-/// What is under way: by its ends and its content, the numbers of its sendings.
-type UnderWay = BTreeMap<(Endpoint, Endpoint, u64), VecDeque<u64>>;
-
 /// Records.
 #[derive(Clone)]
 pub struct Spacetime {
@@ -113,7 +108,10 @@ pub struct Spacetime {
     forgotten: u64,
     forgotten_calls: u32,
     portraits: Portraits,
-    under_way: UnderWay,
+    /// The send that the next delivery belongs to.
+    arriving: Option<u64>,
+    /// The sends of the messages that were in flight when the run ended.
+    in_flight: BTreeSet<u64>,
     /// By replica, at which rank it was last seen to lead or to campaign.
     seen: BTreeMap<(Node, bool), BallotPair>,
     last: Stamp,
@@ -140,7 +138,8 @@ impl Spacetime {
             forgotten: 0,
             forgotten_calls: 0,
             portraits: Portraits::default(),
-            under_way: UnderWay::new(),
+            arriving: None,
+            in_flight: BTreeSet::new(),
             seen: BTreeMap::new(),
             last: Stamp::default(),
         }
@@ -186,6 +185,16 @@ impl Spacetime {
     #[must_use]
     pub const fn last(&self) -> Stamp {
         self.last
+    }
+
+    /// Completes the recording with the messages that were in flight when the run ended.
+    pub(crate) fn ended(self, in_flight: BTreeSet<u64>) -> Self {
+        Self { in_flight, ..self }
+    }
+
+    /// The send event numbers of the messages that were in flight when the run ended.
+    pub(crate) const fn in_flight(&self) -> &BTreeSet<u64> {
+        &self.in_flight
     }
 
     fn keep(&mut self, stamp: Stamp, what: What) {
@@ -242,14 +251,6 @@ impl Spacetime {
             ballot,
         };
         self.keep(stamp, what);
-        if self.under_way.len() >= UNDER_WAY_MAX {
-            self.forget_the_older_half();
-        }
-        let content = (from, to, value_hash(bytes));
-        self.under_way
-            .entry(content)
-            .or_default()
-            .push_back(stamp.number);
     }
 
     /// Who leads and who campaigns, as the messages show it: facts may be off.
@@ -266,25 +267,6 @@ impl Spacetime {
             && self.seen.insert((node, false), ballot) != Some(ballot)
         {
             self.keep(stamp, What::Campaigns(node, ballot));
-        }
-    }
-
-    fn forget_the_older_half(&mut self) {
-        let newest = |sent: &VecDeque<u64>| sent.back().copied().unwrap_or_default();
-        let mut numbers: Vec<u64> = self.under_way.values().map(newest).collect();
-        numbers.sort_unstable();
-        let middle = numbers.get(numbers.len() / 2).copied().unwrap_or_default();
-        self.under_way.retain(|_, sent| newest(sent) >= middle);
-    }
-
-    /// Which message arrives: of those with this content the one that was sent first, and the last
-    /// one again and again, because a message may come twice.
-    fn arrives(&mut self, from: Endpoint, to: Endpoint, bytes: &[u8]) -> Option<u64> {
-        let sent = self.under_way.get_mut(&(from, to, value_hash(bytes)))?;
-        if sent.len() > 1 {
-            sent.pop_front()
-        } else {
-            sent.front().copied()
         }
     }
 }
@@ -355,10 +337,10 @@ impl Observer for Spacetime {
                 self.sent(stamp, *from, *to, bytes);
                 return ControlFlow::Continue(());
             }
-            Event::Delivered { from, to, bytes } => What::Delivered {
+            Event::Delivered { from, to, .. } => What::Delivered {
                 from: *from,
                 to: *to,
-                sent: self.arrives(*from, *to, bytes),
+                sent: self.arriving.take(),
             },
             Event::Boot { node, boot } => {
                 self.seen.retain(|(seen, _), _| seen != node);
@@ -409,7 +391,20 @@ impl Observer for Spacetime {
                 };
                 What::Effect(what, *node, None)
             }
-            // What befalls a message is seen in the message.
+            // A corrupted message still arrives, so its arrow alone would not show the fault.
+            Event::Befell {
+                fate: Fate::Damaged,
+                from,
+                to,
+                ..
+            } => {
+                let ((_, Endpoint::Node(node)) | (Endpoint::Node(node), _)) = (from, to) else {
+                    return ControlFlow::Continue(());
+                };
+                let text = format!("the message from {from} to {to} arrives corrupted");
+                What::Effect("damaged", *node, Some(Arc::from(text)))
+            }
+            // Losses, delays and duplicates show in the message's arrows.
             Event::Befell { .. }
             | Event::Contacts(_)
             | Event::Synced { .. }
@@ -421,6 +416,10 @@ impl Observer for Spacetime {
         self.keep(stamp, what);
         ControlFlow::Continue(())
     }
+
+    fn before_delivery(&mut self, sent: u64) {
+        self.arriving = Some(sent);
+    }
 }
 
 #[cfg(test)]
@@ -428,8 +427,6 @@ mod tests {
     use super::*;
     use crate::subject::synod::Synod;
     use crate::time::Instant;
-
-    const ENDS: (Endpoint, Endpoint) = (Endpoint::Node(Node(0)), Endpoint::Client(Client(0)));
 
     fn told(events: &[(u64, Event<'_>)]) -> Spacetime {
         let mut seen = Spacetime::new(&Synod, 3);
@@ -441,38 +438,6 @@ mod tests {
             assert!(seen.on(stamp, event).is_continue());
         }
         seen
-    }
-
-    fn sent(bytes: &[u8]) -> Event<'_> {
-        let (from, to) = ENDS;
-        Event::Sent { from, to, bytes }
-    }
-
-    fn delivered(bytes: &[u8]) -> Event<'_> {
-        let (from, to) = ENDS;
-        Event::Delivered { from, to, bytes }
-    }
-
-    #[test]
-    fn what_arrives_is_what_was_sent_first_of_its_content_and_the_last_may_come_twice() {
-        let seen = told(&[
-            (1, sent(b"a")),
-            (2, sent(b"b")),
-            (3, sent(b"a")),
-            (4, delivered(b"b")),
-            (5, delivered(b"a")),
-            (6, delivered(b"a")),
-            (7, delivered(b"a")),
-            (8, delivered(b"damaged")),
-        ]);
-        let arrived: Vec<Option<u64>> = seen
-            .rows()
-            .filter_map(|row| match row.what {
-                What::Delivered { sent, .. } => Some(sent),
-                _ => None,
-            })
-            .collect();
-        assert_eq!(arrived, [Some(2), Some(1), Some(3), Some(3), None]);
     }
 
     #[test]
@@ -499,16 +464,5 @@ mod tests {
             seen.before().lines()[0],
             "r1 recovers, boot 1, promised 7.r2"
         );
-    }
-
-    #[test]
-    fn what_is_under_way_for_ever_is_forgotten() {
-        let contents: Vec<[u8; 8]> = (0..40_000_u64).map(u64::to_le_bytes).collect();
-        let events: Vec<_> = (0..).zip(contents.iter().map(|it| sent(it))).collect();
-        let mut seen = told(&events);
-        assert!(seen.under_way.len() <= UNDER_WAY_MAX);
-        let (from, to) = ENDS;
-        assert_eq!(seen.arrives(from, to, &contents[39_999]), Some(39_999));
-        assert_eq!(seen.arrives(from, to, &contents[0]), None);
     }
 }

@@ -38,6 +38,8 @@ pub(super) struct Flight {
     pub boot: u32,
     /// The message's number on its link.
     pub number: u32,
+    /// The number of its `Sent` event, which identifies the message within the run.
+    pub sent: u64,
     /// The link's place in the table of links.
     pub link: usize,
     /// It is a second copy.

@@ -137,6 +137,7 @@ impl Network {
             u64::from(from.0) << 16 | u64::from(to.0),
             Digest::content(&bytes),
         );
+        let sent = stage.number;
         stage.emit(&Event::Sent {
             from: stage.endpoint(from),
             to: stage.endpoint(to),
@@ -264,6 +265,7 @@ impl Network {
             to,
             boot,
             number,
+            sent,
             link: index,
             copy: None,
             damaged: None,
@@ -508,6 +510,7 @@ impl Network {
             };
             stage.befell(Fate::Damaged, effect, ends, &flight.bytes);
         }
+        stage.observer.before_delivery(flight.sent);
         stage.emit(&Event::Delivered {
             from: stage.endpoint(flight.from),
             to: stage.endpoint(flight.to),
@@ -607,6 +610,11 @@ impl Network {
     pub fn kept_back(&self) -> impl Iterator<Item = &Flight> {
         let clogged = self.held.iter().map(|(flight, _)| flight);
         clogged.chain(self.aimed.kept())
+    }
+
+    /// Messages that wait for an earlier message on an ordered link.
+    pub fn out_of_order(&self) -> impl Iterator<Item = &Flight> {
+        self.links.iter().flat_map(|link| link.early.values())
     }
 
     /// Faults that are aimed at messages.

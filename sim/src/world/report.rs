@@ -1,6 +1,6 @@
 //! What can be asked of a world from outside.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use synod_reports::record::{Operations, Service};
 
@@ -15,9 +15,10 @@ use crate::trace::event::{Outcome, Sent, Stamp};
 use crate::trace::observer::Observer;
 use crate::verdict::Failure;
 
+use super::due::Due;
 use super::ledger::Ledger;
 use super::leftover::{Leftovers, RETRIED_WITHIN};
-use super::node::{Machine, State};
+use super::node::{Machine, State, Waiting};
 use super::tally::{Effect, Milestone};
 use super::world::{UnexplainedHalt, World};
 
@@ -31,6 +32,29 @@ impl<O: Observer> World<O> {
             .filter(|finished| matches!(finished.outcome, Outcome::Ok { .. }))
             .count();
         (good, self.answers.len() - good)
+    }
+
+    /// The `Sent` event numbers of the messages that are neither delivered nor dropped yet.
+    pub(crate) fn messages_in_flight(&self) -> BTreeSet<u64> {
+        let scheduled = self
+            .stage
+            .agenda
+            .entries()
+            .filter_map(|(_, due)| match due {
+                Due::Deliver(flight) => Some(flight),
+                _ => None,
+            });
+        let inboxes = self.machines.iter().flat_map(|machine| &machine.inbox);
+        let queued = inboxes.filter_map(|waiting| match waiting {
+            Waiting::Message(flight) => Some(flight),
+            _ => None,
+        });
+        scheduled
+            .chain(queued)
+            .chain(self.network.kept_back())
+            .chain(self.network.out_of_order())
+            .map(|flight| flight.sent)
+            .collect()
     }
 
     /// Whether the observer has ended the run, or an expectation failed.

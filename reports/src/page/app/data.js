@@ -5,9 +5,14 @@ const isReplica = (lane) => page.lanes[lane] !== undefined && page.lanes[lane].s
 const laneName = (lane) => (page.lanes[lane] === undefined ? "?" : page.lanes[lane].name);
 const hasReplicas = page.lanes.some((lane) => lane.sort === "replica");
 
+// A happening of the kind "in flight" is not an event: it marks the message that was sent then.
+const isMark = ([, , kind]) => page.kinds[kind] === "in flight";
+const inFlight = new Set(page.happenings.filter(isMark).map(([at]) => at[0]));
+const fateOf = (message) => (inFlight.has(message.sent[0]) ? "still in flight when the run ends" : "lost");
+
 const messages = page.messages.map(([from, to, kind, sent, delivered, slots, ballot]) => (
   { from, to, kind: page.kinds[kind], sent, delivered, slots, ballot: page.ballots[ballot] }));
-const happenings = page.happenings.map(([at, lane, kind, slot, text, changes]) => (
+const happenings = page.happenings.filter((one) => !isMark(one)).map(([at, lane, kind, slot, text, changes]) => (
   { at, lane, kind: page.kinds[kind], slots: slot === null ? null : [slot, slot], text, changes }));
 const operations = page.operations;
 
@@ -119,7 +124,7 @@ function textOf(point) {
   const ballot = of.ballot ? ` ${of.ballot}` : "";
   switch (point.sort) {
     case "send": {
-      const fate = of.delivered.length === 0 ? ", which does not come here" : "";
+      const fate = of.delivered.length === 0 ? `, which is ${fateOf(of)}` : "";
       return `${at}sends ${laneName(of.to)} ${of.kind}${ballot}${slotsText(of.slots)}${fate}`;
     }
     case "arrive": {

@@ -168,11 +168,13 @@ function drawMessage(pen, x, message, alpha, colour, wide) {
   pen.lineWidth = wide;
   const [y, to] = [laneY(message.from), laneY(message.to)];
   if (message.sent && message.delivered.length === 0) {
-    // It does not come: a stub with a cross at its end.
+    // An undelivered message is a stub, with a cross at its end if it was lost.
     const [at, end] = [x(message.sent), y + (to - y) * 0.3];
     stroke(pen, at, y, at + 12, end);
-    stroke(pen, at + 9, end - 3, at + 15, end + 3);
-    stroke(pen, at + 9, end + 3, at + 15, end - 3);
+    if (!inFlight.has(message.sent[0])) {
+      stroke(pen, at + 9, end - 3, at + 15, end + 3);
+      stroke(pen, at + 9, end + 3, at + 15, end - 3);
+    }
   }
   for (const at of message.delivered) {
     const end = x(at);

@@ -140,7 +140,7 @@ function fillDetail(point) {
   if (of.sent && point.sort === "arrive") {
     more += `, ${((point.time - of.sent[1]) / 1e6).toFixed(3)} ms after it was sent at #${of.sent[0]}`;
   } else if (point.sort === "send") {
-    more += of.delivered.length === 0 ? ", lost or still under way"
+    more += of.delivered.length === 0 ? `, ${fateOf(of)}`
       : `, arrives at ${of.delivered.map(([number]) => "#" + number).join(", ")}`;
   } else if (of.call) {
     more += `, process ${of.process}, from ${whenOf(...of.call)} to ${of.ret ? whenOf(...of.ret) : "never"}`;
