@@ -1,35 +1,96 @@
-//! A page as a trace in Chrome's JSON format, which `ui.perfetto.dev` opens: a track for each replica
-//! and client, arrows from sendings to arrivals, and tracks of what lasts.
+//! Renders a [`Page`] in Chrome's JSON trace format, which `ui.perfetto.dev` opens: a track per
+//! replica and client, a flow from each send to each delivery, and tracks for leaders and faults.
 //!
-//! Timestamps are in microseconds, with the nanoseconds behind the point.
+//! Perfetto's importer sets two rules. Flow ids must be integers. Slices on one track must not
+//! overlap, and a flow attaches to the slice that encloses its timestamp. A replica often has
+//! several events at one virtual instant, so [`Layout`] spreads those [`STEP_NS`] apart. The exact
+//! time of each event is in `args.time_ns`.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::page::model::{At, Message, Page, Span, SpanSort};
+use crate::page::model::{At, Happening, Message, Page, Span, SpanSort};
 
 /// The process of those who take part.
 const TAKES_PART: u32 = 1;
 /// The process of what lasts.
 const LASTS: u32 = 2;
-/// A sending or an arrival is shown as long as this, in microseconds, so that an arrow has ends.
-const SHOWN: f64 = 1.0;
+/// The longest slice for a send or a delivery.
+const SLICE_NS: u64 = 1_000;
+/// The least distance between two events on one track.
+const STEP_NS: u64 = 10;
+/// The gap after a slice. Timestamps are floating-point microseconds, so an importer may be 1 ns
+/// off for each of a slice's start, its duration and the next start.
+const GAP_NS: u64 = 4;
 
-/// The trace.
+/// Where events are drawn, in nanoseconds.
+#[derive(Default)]
+struct Layout {
+    /// The start of each event, by lane and event number.
+    starts: BTreeMap<(u16, u64), u64>,
+}
+
+impl Layout {
+    /// Places each event at its own time, or later if it would otherwise be less than [`STEP_NS`]
+    /// after the previous event on its track or, for a delivery, after its send.
+    fn of(page: &Page) -> Self {
+        let mut events = Vec::new();
+        for message in &page.messages {
+            events.extend(message.sent.map(|at| (at, message.from, None)));
+            let send = message.sent.map(|at| (message.from, at.number));
+            events.extend(message.delivered.iter().map(|at| (*at, message.to, send)));
+        }
+        events.extend(happenings(page).filter_map(|it| Some((it.at, it.lane?, None))));
+        events.sort_by_key(|(at, ..)| *at);
+        let mut layout = Self::default();
+        let mut latest = BTreeMap::new();
+        for (at, lane, send) in events {
+            let send = send.and_then(|send| layout.starts.get(&send));
+            let after: Option<&u64> = latest.get(&lane).max(send);
+            let start = after.map_or(at.time, |it| at.time.max(it.saturating_add(STEP_NS)));
+            latest.insert(lane, start);
+            layout.starts.insert((lane, at.number), start);
+        }
+        layout
+    }
+
+    fn start(&self, lane: u16, at: At) -> u64 {
+        *self.starts.get(&(lane, at.number)).unwrap_or(&at.time)
+    }
+
+    /// The length of a slice that ends before the next event on its track.
+    fn duration(&self, lane: u16, at: At) -> u64 {
+        let mut later = self.starts.range((lane, at.number)..=(lane, u64::MAX));
+        later.nth(1).map_or(SLICE_NS, |(_, next)| {
+            let room = next.saturating_sub(self.start(lane, at));
+            room.saturating_sub(GAP_NS).min(SLICE_NS)
+        })
+    }
+}
+
+fn happenings(page: &Page) -> impl Iterator<Item = &Happening> {
+    page.happenings.iter().filter(|it| !page.is_mark(it))
+}
+
+/// Returns the trace as JSON.
 #[must_use]
 pub fn perfetto(page: &Page) -> String {
     let mut events = names(page);
-    let kind = |kind: u16| page.kinds.get(usize::from(kind)).map_or("", String::as_str);
-    let lane = |lane: u16| page.lanes.get(usize::from(lane)).map_or("", |it| &it.name);
-    for (id, message) in (0_u64..).zip(&page.messages) {
-        arrow(&mut events, page, id, message, kind(message.kind), &lane);
+    let lane = |lane: u16| lane_name(page, lane);
+    let (layout, in_flight) = (Layout::of(page), page.in_flight());
+    for message in &page.messages {
+        slices(&mut events, page, &layout, &in_flight, message);
+        flows(&mut events, page, &layout, message);
     }
-    for happening in &page.happenings {
+    for happening @ Happening { at, .. } in happenings(page) {
+        let start = happening.lane.map_or(at.time, |it| layout.start(it, *at));
         events.push(json!({
-            "name": happening.text, "cat": kind(happening.kind), "ph": "i",
+            "name": happening.text, "cat": kind_name(page, happening.kind), "ph": "i",
             "s": if happening.lane.is_some() { "t" } else { "g" },
-            "ts": micros(happening.at), "pid": TAKES_PART,
+            "ts": micros(start), "pid": TAKES_PART,
             "tid": track(happening.lane.unwrap_or_default()),
-            "args": {"event": happening.at.number, "slot": happening.slot},
+            "args": {"event": at.number, "time_ns": at.time, "slot": happening.slot},
         }));
     }
     for operation in &page.operations {
@@ -38,12 +99,12 @@ pub fn perfetto(page: &Page) -> String {
         let end = operation.ret.unwrap_or(page.end);
         events.push(json!({
             "name": operation.text, "cat": "operation", "ph": "b", "id": id,
-            "ts": micros(operation.call), "pid": TAKES_PART, "tid": tid,
+            "ts": micros(operation.call.time), "pid": TAKES_PART, "tid": tid,
             "args": {"key": operation.key, "process": operation.process, "slot": operation.slot},
         }));
         events.push(json!({
             "name": operation.text, "cat": "operation", "ph": "e", "id": id,
-            "ts": micros(end), "pid": TAKES_PART, "tid": tid,
+            "ts": micros(end.time), "pid": TAKES_PART, "tid": tid,
         }));
     }
     for (id, span) in (0_u64..).zip(&page.spans) {
@@ -52,7 +113,7 @@ pub fn perfetto(page: &Page) -> String {
     if let Some(at) = page.violation {
         events.push(json!({
             "name": page.message.as_deref().unwrap_or("violation"), "cat": "violation",
-            "ph": "i", "s": "g", "ts": micros(at), "pid": TAKES_PART, "tid": track(0),
+            "ph": "i", "s": "g", "ts": micros(at.time), "pid": TAKES_PART, "tid": track(0),
             "args": {"event": at.number, "check": page.check},
         }));
     }
@@ -88,51 +149,61 @@ fn names(page: &Page) -> Vec<Value> {
     .collect()
 }
 
-/// A message as a slice at each end, and an arrow between them.
-fn arrow<'a>(
+fn kind_name(page: &Page, kind: u16) -> &str {
+    page.kinds.get(usize::from(kind)).map_or("", String::as_str)
+}
+
+fn lane_name(page: &Page, lane: u16) -> &str {
+    page.lanes.get(usize::from(lane)).map_or("", |it| &it.name)
+}
+
+/// Adds a slice for the send of a message and one for each delivery.
+fn slices(
     events: &mut Vec<Value>,
     page: &Page,
-    id: u64,
+    layout: &Layout,
+    in_flight: &BTreeSet<u64>,
     message: &Message,
-    kind: &str,
-    lane: &impl Fn(u16) -> &'a str,
 ) {
+    let kind = kind_name(page, message.kind);
     let ballot = message.ballot.and_then(|it| page.ballots.get(it as usize));
-    let mut end = |at: At, place: u16, name: String| {
+    let mut slice = |at: At, lane: u16, name: String| {
         events.push(json!({
-            "name": name, "cat": kind, "ph": "X", "ts": micros(at), "dur": SHOWN,
-            "pid": TAKES_PART, "tid": track(place),
-            "args": {"event": at.number, "slots": message.slots, "ballot": ballot},
+            "name": name, "cat": kind, "ph": "X",
+            "ts": micros(layout.start(lane, at)), "dur": micros(layout.duration(lane, at)),
+            "pid": TAKES_PART, "tid": track(lane),
+            "args": {
+                "event": at.number, "time_ns": at.time, "slots": message.slots, "ballot": ballot,
+            },
         }));
     };
+    let [from, to] = [message.from, message.to].map(|lane| lane_name(page, lane));
     if let Some(at) = message.sent {
-        let lost = if message.delivered.is_empty() {
-            ", which never comes"
+        let fate = if in_flight.contains(&at.number) {
+            " (in flight at the end)"
+        } else if message.delivered.is_empty() {
+            " (lost)"
         } else {
             ""
         };
-        end(
-            at,
-            message.from,
-            format!("{kind} to {}{lost}", lane(message.to)),
-        );
+        slice(at, message.from, format!("{kind} to {to}{fate}"));
     }
     for at in &message.delivered {
-        end(
-            *at,
-            message.to,
-            format!("{kind} from {}", lane(message.from)),
-        );
+        slice(*at, message.to, format!("{kind} from {from}"));
     }
+}
+
+/// Adds a flow from the send of a message to each delivery. Its id is the delivery's event number.
+fn flows(events: &mut Vec<Value>, page: &Page, layout: &Layout, message: &Message) {
     let Some(sent) = message.sent else {
         return;
     };
-    for (copy, at) in (0_u64..).zip(&message.delivered) {
-        let id = format!("{id}.{copy}");
-        for (phase, at, place) in [("s", sent, message.from), ("f", *at, message.to)] {
+    for delivered in &message.delivered {
+        for (phase, at, lane) in [("s", sent, message.from), ("f", *delivered, message.to)] {
             events.push(json!({
-                "name": kind, "cat": "message", "ph": phase, "bp": "e", "id": id,
-                "ts": micros(at), "pid": TAKES_PART, "tid": track(place),
+                "name": kind_name(page, message.kind), "cat": "message", "ph": phase, "bp": "e",
+                "id": delivered.number, "ts": micros(layout.start(lane, at)),
+                "pid": TAKES_PART, "tid": track(lane),
             }));
         }
     }
@@ -151,7 +222,7 @@ fn lasts<'a>(events: &mut Vec<Value>, id: u64, span: &Span, lane: &impl Fn(u16) 
     for (phase, at) in [("b", span.from), ("e", span.to)] {
         events.push(json!({
             "name": name, "cat": category, "ph": phase, "id": format!("span-{id}"),
-            "ts": micros(at), "pid": LASTS, "tid": tid, "args": {"event": at.number},
+            "ts": micros(at.time), "pid": LASTS, "tid": tid, "args": {"event": at.number},
         }));
     }
 }
@@ -165,14 +236,14 @@ fn track(lane: u16) -> u32 {
     clippy::cast_precision_loss,
     reason = "the format wants microseconds; a run of days keeps its nanoseconds"
 )]
-fn micros(at: At) -> f64 {
-    at.time as f64 / 1_000.0
+fn micros(nanos: u64) -> f64 {
+    nanos as f64 / 1_000.0
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::page::model::{Happening, Lane};
+    use crate::page::model::Lane;
 
     #[test]
     fn a_message_is_two_slices_and_an_arrow_and_a_lost_one_is_one() {

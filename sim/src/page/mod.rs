@@ -5,3 +5,5 @@ pub mod history;
 pub mod rows;
 pub mod run;
 pub mod spans;
+#[cfg(test)]
+mod tests;
