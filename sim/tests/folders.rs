@@ -195,3 +195,160 @@ fn options_of_a_sweep_that_goes_on() {
         &["leave scenarios out"],
     );
 }
+
+/// A scenario that fails at once, with a message that tries to break out of Markdown and job logs.
+const HOSTILE: &str = r#"format = 1
+title = "fence"
+why = "A value with a code fence, HTML and workflow commands."
+[[step]]
+invoke = { client = "c1", op = "put", key = "k", value = "a\n```\n# Heading @octocat\n::error::injected\r##[error]old\n", expect = "ok" }
+[[step]]
+expect = { value = { key = "k", is = "<script>x</script>" }, within = "1s" }
+"#;
+
+#[test]
+fn no_command_overwrites_its_input() {
+    let place = folder();
+    let at = place.path();
+    let history = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
+    let top = "format = 1\ntitle = 't'\nwhy = 'w'\nextends = 'base.toml'\n";
+    std::fs::create_dir_all(at.join("scenarios")).expect("writes");
+    std::fs::create_dir_all(at.join("points/x")).expect("writes");
+    for (name, text) in [
+        ("scenarios/base.toml", HOSTILE),
+        ("scenarios/top.toml", top),
+        ("points/x/repro.toml", HOSTILE),
+        ("h.jsonl", history),
+        ("known.toml", ""),
+    ] {
+        std::fs::write(at.join(name), text).expect("writes");
+    }
+    std::os::unix::fs::symlink("h.jsonl", at.join("soft")).expect("links");
+    std::fs::hard_link(at.join("h.jsonl"), at.join("hard")).expect("links");
+    assert_eq!(run(at, "replay top --seed 0 --out run").status, Some(1));
+    let swept = run(at, "sweep top --seeds 0..1 --shrink 0 --out swept");
+    assert_eq!(swept.status, Some(1), "{}", swept.said);
+    std::fs::create_dir(at.join("copy")).expect("writes");
+    for name in ["run.json", "results.jsonl"] {
+        std::fs::hard_link(at.join("swept").join(name), at.join("copy").join(name)).expect("links");
+    }
+    for (words, input) in [
+        (
+            "check-history h.jsonl --model register --picture ./h.jsonl",
+            "h.jsonl",
+        ),
+        (
+            "check-history h.jsonl --model register --picture soft",
+            "h.jsonl",
+        ),
+        (
+            "check-history soft --model register --picture hard",
+            "h.jsonl",
+        ),
+        (
+            "trace run/repro.toml --as html --out run/../run/repro.toml",
+            "run/repro.toml",
+        ),
+        (
+            "trace top --seed 0 --as text --out scenarios/top.toml",
+            "scenarios/top.toml",
+        ),
+        (
+            "trace top --seed 0 --as text --out scenarios/base.toml",
+            "scenarios/base.toml",
+        ),
+        ("replay run/repro.toml --out run", "run/repro.toml"),
+        (
+            "replay top --seed 0 --diff run/repro.toml --out run",
+            "run/repro.toml",
+        ),
+        (
+            "shrink run/repro.toml --out run/repro.toml",
+            "run/repro.toml",
+        ),
+        (
+            "shrink top --seed 0 --out new/../scenarios/top.toml",
+            "scenarios/top.toml",
+        ),
+        (
+            "crash-points points/x/repro.toml --out points",
+            "points/x/repro.toml",
+        ),
+        (
+            "sweep --seeds 0..1 --junit scenarios/top.toml",
+            "scenarios/top.toml",
+        ),
+        (
+            "sweep top --seeds 0..1 --known known.toml --track known.toml",
+            "known.toml",
+        ),
+        (
+            "sweep --resume swept --junit scenarios/base.toml",
+            "scenarios/base.toml",
+        ),
+        ("merge swept -o copy", "swept/results.jsonl"),
+    ] {
+        let before = std::fs::read(at.join(input)).expect("reads");
+        refused(&run(at, words), 2, &["would overwrite the input"]);
+        assert_eq!(
+            std::fs::read(at.join(input)).expect("reads"),
+            before,
+            "{words}"
+        );
+    }
+    for words in [
+        "sweep --resume swept --junit swept/results.jsonl",
+        "sweep top --seeds 0..1 --junit both --track ./both",
+    ] {
+        refused(&run(at, words), 2, &["would both write"]);
+    }
+    let own = run(at, "sweep --resume swept --junit swept/junit.xml");
+    assert_eq!(own.status, Some(1), "{}", own.said);
+}
+
+#[test]
+fn unusable_outputs_are_refused_before_any_work() {
+    let place = folder();
+    let at = place.path();
+    std::fs::write(at.join("file"), "not a line of --track").expect("writes");
+    std::fs::create_dir_all(at.join("taken/summary.md")).expect("writes");
+    let swept = run(at, "sweep smoke/healthy-3 --seeds 0..1 --out swept");
+    assert_eq!(swept.status, Some(0), "{}", swept.said);
+    // These sweeps would outlast the timeout of `run`.
+    for (words, named) in [
+        ("sweep --time 1h --out file", "--out file"),
+        ("sweep --time 1h --out file/below", "--out file/below"),
+        ("sweep --time 1h --out taken", "taken/summary.md"),
+        ("sweep --time 1h --junit taken", "--junit taken"),
+        (
+            "sweep --time 1h --junit new.xml --track file",
+            "--track file",
+        ),
+        (
+            "trace smoke/healthy-3 --seed 0 --as text --out no/x",
+            "--out no/x",
+        ),
+        ("replay smoke/healthy-3 --seed 0 --out file", "--out file"),
+        (
+            "shrink smoke/healthy-3 --seed 0 --out file/x",
+            "--out file/x",
+        ),
+        ("crash-points --out file", "--out file"),
+        (
+            "check-history file --model kv --picture taken",
+            "--picture taken",
+        ),
+        ("triage swept --out file", "--out file"),
+        ("merge swept --out file", "--out file"),
+    ] {
+        refused(&run(at, words), 2, &[named]);
+    }
+    let github = [("GITHUB_ACTIONS", "true"), ("GITHUB_STEP_SUMMARY", "no/x")];
+    let sweep = run_with(at, &["sweep", "--time", "1h"], &github);
+    refused(&sweep, 2, &["GITHUB_STEP_SUMMARY no/x"]);
+    assert_eq!(
+        std::fs::read_dir(at).expect("reads").count(),
+        3,
+        "nothing is left behind"
+    );
+}

@@ -179,6 +179,9 @@ pub enum FormatArg {
 /// input that is no history, 3 if the budget did not suffice, 70 if the picture cannot be written.
 #[must_use]
 pub fn run(args: &CheckHistoryArgs) -> u8 {
+    if let Err(message) = check_picture(args) {
+        return crate::cli::terminal::fail(2, &message);
+    }
     let model = args.model.model();
     let format = match args.input {
         InputArg::Auto => Format::Auto,
@@ -266,6 +269,20 @@ fn open(file: &Path) -> io::Result<Box<dyn Read>> {
         Some(message) => Err(io::Error::new(io::ErrorKind::InvalidInput, message)),
         None => Ok(Box::new(File::open(file)?)),
     }
+}
+
+/// Refuses a `--picture` that cannot be written or is the history itself.
+fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
+    let is_stdin = args.file.as_os_str() == "-";
+    let history = if is_stdin {
+        "/dev/stdin".into()
+    } else {
+        args.file.clone()
+    };
+    let mut guard = crate::sweep::outputs::OutputGuard::new([history]);
+    args.picture
+        .iter()
+        .try_for_each(|file| guard.file("--picture", file))
 }
 
 fn draw(

@@ -1,6 +1,6 @@
 //! `synod crash-points`: a short run is struck at every boundary of what its replicas ask for.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -16,6 +16,7 @@ use crate::sweep::cost::cpu_of_this;
 use crate::sweep::file::put;
 use crate::sweep::folder::REPRO;
 use crate::sweep::job::{origin_of, spec_of};
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::settings::{Judges, Settings, Target};
 use crate::sweep::shelf;
 use crate::sweep::source::{Source, expected};
@@ -23,6 +24,9 @@ use crate::world::watch::Window;
 
 /// What is walked when nothing is named.
 const USUAL: &str = "storage/crash-points";
+
+/// The default of `--out`.
+const USUAL_OUT: &str = "target/synod/crash-points";
 
 /// Arguments of `crash-points`.
 #[derive(Args, Clone, Debug)]
@@ -75,7 +79,7 @@ pub struct CrashPointsArgs {
         short,
         env = "SYNOD_OUT",
         value_name = "DIR",
-        default_value = "target/synod/crash-points"
+        default_value = USUAL_OUT
     )]
     out: PathBuf,
     /// The form of what goes to standard output
@@ -98,6 +102,9 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
         Ok(planned) => planned,
         Err(message) => return fail(exit::USAGE, &message),
     };
+    if let Err(message) = check_output(&settings, &arguments.out) {
+        return fail(exit::USAGE, &message);
+    }
     let bounds = Bounds {
         forks: arguments.limit,
         failures: arguments.max_fail,
@@ -156,6 +163,18 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
     } else {
         exit::PASSED
     }
+}
+
+/// Checks `out` and the reproducers that are there already, any of which may be written again.
+fn check_output(settings: &Settings, out: &Path) -> Result<(), String> {
+    // A run that passes writes nothing, so it works in a read-only folder unless `--out` is given.
+    if out == Path::new(USUAL_OUT) && !out.exists() {
+        return Ok(());
+    }
+    let entries = std::fs::read_dir(out).into_iter().flatten().flatten();
+    let repros = entries.map(|entry| Path::new(&entry.file_name()).join(REPRO));
+    let repros = repros.filter(|repro| out.join(repro).exists());
+    OutputGuard::new(shelf::input_files(settings)).folder("--out", out, repros)
 }
 
 type Planned = (Box<dyn Source>, RunSpec, Judges);

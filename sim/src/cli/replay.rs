@@ -23,6 +23,7 @@ use crate::sweep::file::put;
 use crate::sweep::folder::{PAGE, REPRO};
 use crate::sweep::job::Report;
 use crate::sweep::lost::OUT_OF_MEMORY;
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::pool::{Broken, Pool};
 use crate::sweep::settings::{Item, Keep};
 use crate::sweep::source::Origin;
@@ -87,6 +88,9 @@ struct Shown<'a> {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
+    if let Err(message) = check_output(arguments) {
+        return fail(exit::USAGE, &message);
+    }
     let keep = if arguments.out.is_some() {
         Keep::Everything
     } else {
@@ -424,16 +428,25 @@ fn text(
     out
 }
 
+/// The files that `--out` gets.
+const FILES: [&str; 4] = [REPRO, "history.jsonl", "tale.txt", PAGE];
+
+fn check_output(arguments: &ReplayArgs) -> Result<(), String> {
+    let Some(out) = &arguments.out else {
+        return Ok(());
+    };
+    let other = arguments.look.other(&arguments.which);
+    let runs = other.iter().chain([&arguments.which]);
+    let inputs = runs.flat_map(|which| which.input_files(&arguments.run));
+    OutputGuard::new(inputs).folder("--out", out, FILES)
+}
+
 fn write(out: &Path, report: &Report, again: &str) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{}: {error}", out.display());
     std::fs::create_dir_all(out).map_err(failed)?;
     let tale = (!report.tale.is_empty()).then(|| text_of(&report.tale, Depth::Wire));
-    for (name, content) in [
-        (REPRO, &report.repro),
-        ("history.jsonl", &report.history),
-        ("tale.txt", &tale),
-        (PAGE, &report.html(again)),
-    ] {
+    let contents = [&report.repro, &report.history, &tale, &report.html(again)];
+    for (name, content) in FILES.into_iter().zip(contents) {
         match content {
             Some(content) => put(&out.join(name), content).map_err(failed)?,
             None => warn(&format!("this run left no {name}")),

@@ -17,6 +17,7 @@ use crate::shrink::edits::pieces;
 use crate::shrink::search::{Shrunk, shrink};
 use crate::sweep::cost::cpu_of_this;
 use crate::sweep::file::put;
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::smaller::case_of;
 
 /// Arguments of `shrink`.
@@ -67,6 +68,12 @@ pub struct ShrinkArgs {
 #[must_use]
 pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
     let began = cpu_of_this();
+    let mut guard = OutputGuard::new(arguments.which.input_files(&arguments.run));
+    if let Some(out) = &arguments.out
+        && let Err(message) = guard.file_with_parents("--out", out)
+    {
+        return fail(exit::USAGE, &message);
+    }
     let Failing {
         spec, goal, origin, ..
     } = match arguments.which.failing(&arguments.run, "shrink") {
@@ -78,8 +85,9 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
         .out
         .clone()
         .unwrap_or_else(|| usual(arguments, &plan));
-    if out.is_dir() {
-        let message = format!("{} is a folder: name a file with --out", out.display());
+    if arguments.out.is_none()
+        && let Err(message) = guard.file_with_parents("--out", &out)
+    {
         return fail(exit::USAGE, &message);
     }
     let until = arguments.time.map(|time| Instant::now() + time);

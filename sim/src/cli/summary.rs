@@ -19,6 +19,7 @@ use crate::cli::which::options_of;
 use crate::scenario::library::cell_of;
 use crate::sweep::file::put;
 use crate::sweep::folder::{PAGE, RunInfo, SHRUNK, of_failure};
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::shrinking::Became;
 
 /// With `-v`, so many pairs of faults that never met are named; `summary.md` has all of them.
@@ -124,6 +125,20 @@ pub fn say_how_to_repeat(
     }
 }
 
+/// The variable that names the file for a step's summary in GitHub Actions.
+const STEP_SUMMARY: &str = "GITHUB_STEP_SUMMARY";
+
+fn step_summary_file(variable: impl Fn(&str) -> Option<String>) -> Option<String> {
+    let is_github = variable("GITHUB_ACTIONS").as_deref() == Some("true");
+    variable(STEP_SUMMARY).filter(|file| is_github && !file.is_empty())
+}
+
+/// In GitHub Actions, checks that the step's summary can be written.
+pub(super) fn check_step_summary(guard: &mut OutputGuard) -> Result<(), String> {
+    let file = step_summary_file(|name| std::env::var(name).ok());
+    file.map_or(Ok(()), |file| guard.file(STEP_SUMMARY, Path::new(&file)))
+}
+
 /// In GitHub Actions: the summary on the page of the step, and annotations on the files of scenarios
 /// that failed. `variable` looks into the environment.
 ///
@@ -144,7 +159,7 @@ pub fn tell_github(
     for line in github::annotations(summary, file_of) {
         say(&line);
     }
-    let Some(page) = variable("GITHUB_STEP_SUMMARY").filter(|page| !page.is_empty()) else {
+    let Some(page) = step_summary_file(variable) else {
         return Ok(());
     };
     let mut open = std::fs::OpenOptions::new();

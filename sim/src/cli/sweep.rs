@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::collections::hash_map::RandomState;
-use std::fs::File;
 use std::hash::{BuildHasher, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -17,7 +16,9 @@ use synod_reports::summary::{Cost, Failure, Summary};
 use crate::build;
 use crate::cli::options::{Format, Global, RunOptions, WorkOptions};
 use crate::cli::profile::Profile;
-use crate::cli::summary::{again, print_summary, say_how_to_repeat, tell_github, write_junit};
+use crate::cli::summary::{
+    again, check_step_summary, print_summary, say_how_to_repeat, tell_github, write_junit,
+};
 use crate::cli::terminal::{self, fail, invocation, print, quoted, say, warn};
 use crate::cli::track::TrackOptions;
 use crate::cli::{exit, units};
@@ -27,6 +28,7 @@ use crate::sweep::coordinator::{self, Audience, Conduct, Outcome};
 use crate::sweep::folder::{self, Folder, JUNIT, RunInfo};
 use crate::sweep::known;
 use crate::sweep::old;
+use crate::sweep::outputs::{OutputGuard, resolve};
 use crate::sweep::pool::Pool;
 use crate::sweep::results::results;
 use crate::sweep::roster::Roster;
@@ -311,6 +313,21 @@ fn entropy() -> u64 {
     RandomState::new().build_hasher().finish()
 }
 
+/// Checks every path that the sweep will write, so that none fails after an hour of work.
+fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(), String> {
+    let scenarios = shelf::input_files(&info.settings);
+    let mut guard = OutputGuard::new(scenarios.into_iter().chain(arguments.known.clone()));
+    let option = arguments.resume.as_ref().map_or("--out", |_| "--resume");
+    folder::check_output(&mut guard, option, path)?;
+    // The folder's own JUnit file gets the same content.
+    let is_extra = |file: &&PathBuf| resolve(file) != resolve(&path.join(JUNIT));
+    if let Some(file) = arguments.junit.as_ref().filter(is_extra) {
+        guard.file("--junit", file)?;
+    }
+    arguments.track.check_output(&mut guard)?;
+    check_step_summary(&mut guard)
+}
+
 fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, String> {
     let Begun {
         info,
@@ -323,41 +340,16 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
     if time == Some(Duration::ZERO) {
         return Err("the time of this sweep is over: give it more with --time 10m".to_owned());
     }
-    let junit = arguments.junit.as_deref().map(|file| ("--junit", file));
-    let track = arguments.track.file().map(|file| ("--track", file));
-    for (option, file) in junit.into_iter().chain(track) {
-        // Before the sweep, not after an hour of it.
-        let opened = File::options().create(true).append(true).open(file);
-        opened.map_err(|error| {
-            let name = file.display();
-            format!(
-                "{option} {name}: {error}; name a file that can be made, in a folder that is there"
-            )
-        })?;
-    }
+    check_outputs(arguments, &info, &path)?;
     let mut source = shelf::open(&info.settings)?;
     let mut place = arguments.work.place(source.as_mut())?;
-    let mut unwritable = None;
     let before = || results(&path, &info);
     let (before, opened) = match arguments.resume {
         Some(_) => (Some(before()?), Folder::resume(&path, before()?)),
         None => (None, Folder::create(&path, &info)),
     };
-    let mut folder = match opened {
-        Ok(folder) => Some(folder),
-        Err(error) if folder::is_refused(&error) => {
-            return Err(format!("{}: {error}", path.display()));
-        }
-        Err(error) => {
-            let message = format!("{}: {error}", path.display());
-            warn(&format!(
-                "{message}; the results go to standard output alone"
-            ));
-            unwritable = Some(format!("no results were written: {message}"));
-            None
-        }
-    };
-    if folder.is_some() && arguments.out.is_none() && arguments.resume.is_none() {
+    let mut folder = opened.map_err(|error| format!("{}: {error}", path.display()))?;
+    if arguments.out.is_none() && arguments.resume.is_none() {
         folder::link_latest(&path);
         let runs = Path::new(RUNS);
         // What is swept may be of an old sweep.
@@ -398,30 +390,27 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
         mut broken,
         unwritten,
         repeated_otherwise,
-    } = coordinator::sweep(&info, conduct, &mut place, folder.as_mut(), &mut audience);
-    let complete = folder.as_ref().filter(|_| unwritten.is_none());
-    let own = complete.map(|folder| folder.path().join(JUNIT));
+    } = coordinator::sweep(&info, conduct, &mut place, Some(&mut folder), &mut audience);
+    let written = unwritten.is_none();
+    let own = written.then(|| path.join(JUNIT));
     for file in own.iter().chain(&arguments.junit) {
         broken.extend(write_junit(file, &summary, &again).err());
     }
-    let shrunk = match &folder {
-        Some(folder)
-            if unwritten.is_none() && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) =>
-        {
-            let failures = &summary.failures;
-            if !failures.is_empty() {
-                audience.bar.set_message("(making failures smaller)");
-            }
-            let pool = Pool {
-                settings: &info.settings,
-                jobs: arguments.work.jobs(),
-                hang_after: arguments.work.hang_after,
-                until: None,
-                halt: &interrupted,
-            };
-            shrink_failures(&info, failures, &pool, &mut place, folder)
+    let shrunk = if written && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) {
+        let failures = &summary.failures;
+        if !failures.is_empty() {
+            audience.bar.set_message("(making failures smaller)");
         }
-        _ => Ok(Vec::new()),
+        let pool = Pool {
+            settings: &info.settings,
+            jobs: arguments.work.jobs(),
+            hang_after: arguments.work.hang_after,
+            until: None,
+            halt: &interrupted,
+        };
+        shrink_failures(&info, failures, &pool, &mut place, &folder)
+    } else {
+        Ok(Vec::new())
     };
     audience.bar.finish_and_clear();
     let shrunk = shrunk.unwrap_or_else(|reason| {
@@ -429,8 +418,6 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
         Vec::new()
     });
 
-    let written = folder.is_some() && unwritten.is_none();
-    broken.extend(unwritable);
     broken
         .extend(unwritten.map(|message| format!("the results there are not complete: {message}")));
     let written = written.then_some(path.as_path());

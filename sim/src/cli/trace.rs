@@ -14,6 +14,7 @@ use crate::cli::which::Which;
 use crate::page::run::ROWS;
 use crate::sweep::file::put;
 use crate::sweep::job::Report;
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::settings::Keep;
 use crate::trace::tale::{Depth, text_of};
 
@@ -64,6 +65,12 @@ enum Form {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &TraceArgs, global: &Global) -> u8 {
+    if let Some(out) = &arguments.out
+        && let Err(message) =
+            OutputGuard::new(arguments.which.input_files(&arguments.run)).file("--out", out)
+    {
+        return fail(exit::USAGE, &message);
+    }
     let keep = match arguments.form {
         Form::Text | Form::Jsonl => Keep::Story,
         Form::Html => Keep::Page(ROWS),

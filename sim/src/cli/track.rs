@@ -15,6 +15,7 @@ use crate::subject::catalog;
 use crate::subject::process::Subject;
 use crate::sweep::file::put;
 use crate::sweep::folder::RunInfo;
+use crate::sweep::outputs::OutputGuard;
 
 /// Where it is kept.
 #[derive(Args, Clone, Debug)]
@@ -36,10 +37,16 @@ pub struct TrackOptions {
 }
 
 impl TrackOptions {
-    /// The file, if it was asked for.
-    #[must_use]
-    pub fn file(&self) -> Option<&Path> {
-        self.track.as_deref()
+    /// Checks that the file, if one was named, can be written and holds only tracking lines.
+    pub(super) fn check_output(&self, guard: &mut OutputGuard) -> Result<(), String> {
+        let Some(file) = &self.track else {
+            return Ok(());
+        };
+        guard.file("--track", file)?;
+        if file.is_file() {
+            read(file)?;
+        }
+        Ok(())
     }
 
     /// Keeps the line of this sweep, if it came to its end, and says what an operation costs more or
@@ -95,21 +102,25 @@ fn swept(info: &RunInfo) -> String {
     info.title() + &scenarios + &options_of(&info.settings)
 }
 
-fn keep(file: &Path, mark: Mark, bound_ppm: u32) -> Result<Vec<String>, String> {
+/// Reads the lines of the file; a missing file has none.
+fn read(file: &Path) -> Result<Vec<Mark>, String> {
     let failed = |reason: String| format!("--track {}: {reason}", file.display());
-    let text = match std::fs::read_to_string(file) {
-        Ok(text) => text,
-        Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-        Err(error) => return Err(failed(error.to_string())),
-    };
-    let mut lines = Mark::read(&text).map_err(failed)?;
+    match std::fs::read_to_string(file) {
+        Ok(text) => Mark::read(&text).map_err(failed),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(failed(error.to_string())),
+    }
+}
+
+fn keep(file: &Path, mark: Mark, bound_ppm: u32) -> Result<Vec<String>, String> {
+    let mut lines = read(file)?;
     let drift = mark
         .before(&lines)
         .map_or_else(Vec::new, |before| mark.drift(before, bound_ppm));
     lines.retain(|line| (&line.commit, &line.what) != (&mark.commit, &mark.what));
     lines.push(mark);
     let text: String = lines.iter().map(Mark::to_json).collect();
-    put(file, text).map_err(|error| failed(error.to_string()))?;
+    put(file, text).map_err(|error| format!("--track {}: {error}", file.display()))?;
     Ok(drift)
 }
 

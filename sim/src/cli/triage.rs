@@ -13,7 +13,8 @@ use crate::cli::exit;
 use crate::cli::options::{Format, document};
 use crate::cli::terminal::{fail, print, quoted};
 use crate::cli::which::options_of;
-use crate::sweep::folder::{SHRUNK, of_failure, read_info};
+use crate::sweep::folder::{self, SHRUNK, of_failure, read_info};
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::results::results;
 
 /// Arguments of `triage`.
@@ -47,6 +48,12 @@ pub fn run(arguments: &TriageArgs) -> u8 {
         Ok(issues) => issues,
         Err(message) => return fail(exit::USAGE, &message),
     };
+    let mut guard = OutputGuard::new(folder::files(&arguments.folder));
+    if let Some(out) = &arguments.out
+        && let Err(message) = guard.folder("--out", out, issues.iter().map(file_name))
+    {
+        return fail(exit::USAGE, &message);
+    }
     if let Some(out) = &arguments.out
         && let Err(error) = write(out, &issues)
     {
@@ -71,10 +78,14 @@ fn text(issue: &Issue) -> String {
     format!("# {}\n\n{}\n", issue.title, issue.body)
 }
 
+fn file_name(issue: &Issue) -> String {
+    format!("{}.md", issue.fingerprint)
+}
+
 fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
     fs::create_dir_all(out)?;
     for one in issues {
-        fs::write(out.join(format!("{}.md", one.fingerprint)), text(one))?;
+        fs::write(out.join(file_name(one)), text(one))?;
     }
     Ok(())
 }

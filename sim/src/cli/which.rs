@@ -1,7 +1,7 @@
 //! Which run a command is about: that of a reproducer's file, or a seed of a scenario.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use synod_reports::record::{NO_DIGEST, RunRecord};
@@ -52,6 +52,11 @@ impl Which {
         let seed = self.seed.map(|seed| format!(" --seed {seed}"));
         let options = options_of(&options.settings(Vec::new()));
         quoted(&self.target) + &seed.unwrap_or_default() + &options
+    }
+
+    /// The files that the run is read from.
+    pub(super) fn input_files(&self, options: &RunOptions) -> Vec<PathBuf> {
+        shelf::input_files(&options.settings(vec![self.target.clone()]))
     }
 
     /// What runs are made of, and the one that is meant.

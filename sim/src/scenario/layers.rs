@@ -146,6 +146,15 @@ pub fn layers(
     Ok(texts)
 }
 
+/// The scenario file at `path` and the files that it extends, directly or not.
+pub(crate) fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let base = |path: &PathBuf| {
+        let (_, name) = extended(&text(path).ok()?)?;
+        Some(plain(&path.parent()?.join(name)))
+    };
+    std::iter::successors(Some(path.to_owned()), base).take(DEPTH_MAX)
+}
+
 /// Which file this one extends, and where it says so.
 fn extended(text: &str) -> Option<(std::ops::Range<usize>, String)> {
     let (document, _) = DeTable::parse_recoverable(text);

@@ -108,6 +108,15 @@ impl Library {
             .collect()
     }
 
+    /// The files on disk; none for the built-in library.
+    pub(crate) fn files(&self) -> Vec<PathBuf> {
+        let file = |entry: &Entry| match &entry.from {
+            From::File(path) => Some(path.clone()),
+            From::Binary(_) => None,
+        };
+        self.entries.iter().filter_map(file).collect()
+    }
+
     /// The scenario of this name, the first if its file has several.
     ///
     /// # Errors

@@ -2,11 +2,11 @@
 
 use std::fs;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Writes a file beside its place and puts it there when all of it is written, so that a full disk or
 /// a sudden end leaves what was there before, or nothing. What is no plain file, such as a device, is
-/// written to as it is.
+/// written to as it is, and so is a file that cannot be replaced by a rename.
 ///
 /// # Errors
 /// When it cannot be written.
@@ -14,14 +14,26 @@ pub fn put(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     if fs::symlink_metadata(path).is_ok_and(|there| !there.is_file()) {
         return fs::write(path, content);
     }
+    let part = staging_path(path);
+    let written = fs::write(&part, &content).and_then(|()| fs::rename(&part, path));
+    let Err(error) = written else {
+        return Ok(());
+    };
+    let _ = fs::remove_file(&part);
+    match error.kind() {
+        // The file may be writable though its folder is not, or it may be a mount point.
+        io::ErrorKind::PermissionDenied
+        | io::ErrorKind::ReadOnlyFilesystem
+        | io::ErrorKind::ResourceBusy => fs::write(path, content),
+        _ => Err(error),
+    }
+}
+
+/// The temporary file that [`put`] renames to `path`.
+pub(crate) fn staging_path(path: &Path) -> PathBuf {
     let mut name = path.file_name().unwrap_or_default().to_owned();
     name.push(".part");
-    let part = path.with_file_name(name);
-    let written = fs::write(&part, content).and_then(|()| fs::rename(&part, path));
-    if written.is_err() {
-        let _ = fs::remove_file(&part);
-    }
-    written
+    path.with_file_name(name)
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -22,6 +22,7 @@ use crate::scenario::library::cell_of;
 use crate::subject::catalog::{self, default_subject};
 use crate::sweep::file::put;
 use crate::sweep::job::Report;
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::seeds::{Seeds, Shard};
 use crate::sweep::settings::{Judges, Settings};
 use crate::sweep::source::Selection;
@@ -443,6 +444,21 @@ const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT];
 /// What a sweep writes over.
 fn ours() -> impl Iterator<Item = &'static str> {
     SUMMARIES.into_iter().chain([RESULTS])
+}
+
+/// The paths of the files that a result folder may hold, apart from `failures/`.
+pub(crate) fn files(path: &Path) -> impl Iterator<Item = PathBuf> {
+    ours().chain([RUN, BESIDE]).map(|name| path.join(name))
+}
+
+/// Checks that results can be written to `path`, which `option` names, without harm to an input.
+pub(crate) fn check_output(
+    guard: &mut OutputGuard,
+    option: &'static str,
+    path: &Path,
+) -> Result<(), String> {
+    guard.folder(option, path, files(Path::new("")))?;
+    guard.replaced_folder(option, &path.join("failures"))
 }
 
 fn remove_summaries(path: &Path) -> io::Result<()> {

@@ -10,8 +10,9 @@ use synod_reports::summary::{Cost, Summary};
 use synod_reports::tally::{Tally, said};
 
 use crate::sweep::folder::{
-    Folder, REPRO, RunInfo, is_refused, of_failure, read_info, read_summary, repro_path,
+    self, Folder, REPRO, RunInfo, is_refused, of_failure, read_info, read_summary, repro_path,
 };
+use crate::sweep::outputs::OutputGuard;
 use crate::sweep::results::{Joined, Placed, results};
 use crate::sweep::roster::Roster;
 use crate::sweep::shrinking::keep_first;
@@ -38,17 +39,8 @@ pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error
         .collect::<Result<_, _>>()
         .map_err(Error::Input)?;
     let whole = fit(shards, &infos).map_err(Error::Input)?;
-    if let Some(same) = shards.iter().find(|path| {
-        path.canonicalize()
-            .ok()
-            .zip(out.canonicalize().ok())
-            .is_some_and(|(one, two)| one == two)
-    }) {
-        return Err(Error::Input(format!(
-            "{} is one of the shards: write to another folder",
-            same.display()
-        )));
-    }
+    let inputs = shards.iter().flat_map(|path| folder::files(path));
+    folder::check_output(&mut OutputGuard::new(inputs), "--out", out).map_err(Error::Input)?;
     let mut cost = Cost::default();
     let mut interrupted = false;
     for (path, info) in shards.iter().zip(&infos) {

@@ -41,6 +41,7 @@ pub mod memory;
 pub mod merge;
 pub mod old;
 pub mod order;
+pub(crate) mod outputs;
 pub mod pool;
 pub mod repeats;
 pub mod results;

@@ -1,7 +1,7 @@
 //! The one place that joins the sweep to scenarios and subjects.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use synod_reports::record::NO_DIGEST;
 use xxhash_rust::xxh3::xxh3_64;
@@ -13,6 +13,7 @@ use crate::plan::draw::draw;
 use crate::plan::pin;
 use crate::run::checks;
 use crate::scenario::form::Repro;
+use crate::scenario::layers;
 use crate::scenario::library::{Library, Located, cell_of, located};
 use crate::scenario::load::load_all;
 use crate::scenario::mix::Mix;
@@ -95,6 +96,20 @@ pub fn select(settings: &Settings) -> Result<Selection, String> {
         }
     }
     Ok(selection)
+}
+
+/// The files that the scenarios of these settings are read from, including the files that they
+/// extend. A scenario that does not load is left out: [`open`] and [`select`] report it.
+pub(crate) fn input_files(settings: &Settings) -> Vec<PathBuf> {
+    let mut files = BTreeSet::new();
+    if settings.scenarios.is_empty() {
+        files.extend(Library::standard(&names()).iter().flat_map(Library::files));
+    }
+    for argument in &settings.scenarios {
+        let found = located(argument, &settings.set, &names()).unwrap_or_default();
+        files.extend(found.into_iter().map(|(file, _)| file));
+    }
+    files.iter().flat_map(|file| layers::files(file)).collect()
 }
 
 /// Names a scenario by all that was read of it, and by the places where, because messages tell of

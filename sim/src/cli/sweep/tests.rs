@@ -1,5 +1,7 @@
 //! What the options of a sweep lead to.
 
+use std::fs::File;
+
 use clap::Parser as _;
 
 use super::*;

@@ -1,0 +1,270 @@
+//! Checks a command's output paths before it starts work.
+//!
+//! An output must be writable, and must be neither an input nor another output. Paths are compared
+//! by the file that they lead to, so links and different spellings of a path count as the same.
+//! The checks leave nothing behind.
+
+use std::fs::{self, File};
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, ErrorKind};
+use std::path::{Component, Path, PathBuf};
+
+use crate::sweep::file::staging_path;
+
+/// The most dangling symbolic links that are followed in one path.
+const LINKS_MAX: usize = 40;
+
+/// The inputs of a command, and the outputs accepted so far.
+///
+/// Each check takes the name of the option that the path came from, and returns a usage message
+/// if it refuses the path.
+pub(crate) struct OutputGuard {
+    inputs: Vec<PathBuf>,
+    outputs: Vec<(&'static str, PathBuf)>,
+}
+
+impl OutputGuard {
+    /// Returns a guard for a command that reads these files.
+    pub fn new(inputs: impl IntoIterator<Item = PathBuf>) -> Self {
+        Self {
+            inputs: inputs.into_iter().collect(),
+            outputs: Vec::new(),
+        }
+    }
+
+    /// Checks a file whose folder must exist already.
+    pub fn file(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
+        probe_file(path, probe_folder).map_err(|error| {
+            let hint = "name a file that can be written, in a folder that is there";
+            format!("{option} {}: {error}; {hint}", path.display())
+        })?;
+        self.claim(option, path)
+    }
+
+    /// Checks a file whose missing parent folders the command creates.
+    pub fn file_with_parents(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
+        probe_file(path, probe_new_folder).map_err(|error| {
+            let hint = "name a file that can be written";
+            format!("{option} {}: {error}; {hint}", path.display())
+        })?;
+        self.claim(option, path)
+    }
+
+    /// Checks a folder, which the command creates if needed, and the files that it writes there.
+    pub fn folder(
+        &mut self,
+        option: &'static str,
+        path: &Path,
+        files: impl IntoIterator<Item = impl AsRef<Path>>,
+    ) -> Result<(), String> {
+        probe_new_folder(path).map_err(|error| unusable_folder(option, path, &error))?;
+        let mut files = files.into_iter();
+        files.try_for_each(|name| self.file_with_parents(option, &path.join(name)))
+    }
+
+    /// Checks a folder whose whole content the command may delete.
+    pub fn replaced_folder(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
+        self.claim(option, path)?;
+        probe_new_folder(path).map_err(|error| unusable_folder(option, path, &error))
+    }
+
+    /// Records `path` as an output, unless it collides with an input or an earlier output.
+    fn claim(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
+        let target = resolve(path);
+        // Devices and pipes, such as /dev/null, hold nothing that could be overwritten.
+        if fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir()) {
+            return Ok(());
+        }
+        let written = [target.clone(), resolve(&staging_path(path))];
+        let is_written = |input: &&PathBuf| {
+            let covers = |output: &PathBuf| overlap(output, input);
+            input.exists() && written.iter().any(covers)
+        };
+        if let Some(input) = self.inputs.iter().find(is_written) {
+            return Err(format!(
+                "{option}: writing {} would overwrite the input {}; name another path",
+                path.display(),
+                input.display()
+            ));
+        }
+        let collides = |(other, output): &&(&str, PathBuf)| {
+            *other != option && (overlap(output, path) || overlap(&target, output))
+        };
+        if let Some((other, _)) = self.outputs.iter().find(collides) {
+            return Err(format!(
+                "{option} and {other} would both write {}; name another path",
+                path.display()
+            ));
+        }
+        self.outputs.push((option, target));
+        Ok(())
+    }
+}
+
+fn unusable_folder(option: &str, path: &Path, error: &io::Error) -> String {
+    let hint = "name a folder that can be written";
+    format!("{option} {}: {error}; {hint}", path.display())
+}
+
+/// Whether `other` is the resolved path `output`, a hard link to it, or inside it.
+fn overlap(output: &Path, other: &Path) -> bool {
+    resolve(other).starts_with(output) || is_same_file(output, other)
+}
+
+#[cfg(unix)]
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    use std::os::unix::fs::MetadataExt;
+    let id = |path| fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
+    id(one).is_some_and(|one| id(other) == Some(one))
+}
+
+#[cfg(not(unix))]
+fn is_same_file(_: &Path, _: &Path) -> bool {
+    false
+}
+
+/// Returns the absolute path without links or `..`. Unlike [`fs::canonicalize`], this also works
+/// for a path that does not exist yet.
+pub(crate) fn resolve(path: &Path) -> PathBuf {
+    let here = fs::canonicalize(".").unwrap_or_default();
+    let mut links_left = LINKS_MAX;
+    resolve_from(here, path, &mut links_left)
+}
+
+fn resolve_from(mut resolved: PathBuf, path: &Path, links_left: &mut usize) -> PathBuf {
+    for part in path.components() {
+        match part {
+            Component::CurDir => {}
+            Component::ParentDir => _ = resolved.pop(),
+            Component::Prefix(_) | Component::RootDir => resolved.push(part),
+            Component::Normal(name) => {
+                let next = resolved.join(name);
+                resolved = match (fs::canonicalize(&next), fs::read_link(&next)) {
+                    (Ok(real), _) => real,
+                    (_, Ok(target)) if *links_left > 0 => {
+                        *links_left -= 1;
+                        resolve_from(resolved, &target, links_left)
+                    }
+                    _ => next,
+                };
+            }
+        }
+    }
+    resolved
+}
+
+/// Tests whether a file can be written. `probe_parent` tests the folder of a new file.
+fn probe_file(path: &Path, probe_parent: fn(&Path) -> io::Result<()>) -> io::Result<()> {
+    let is_folder = || io::Error::new(ErrorKind::IsADirectory, "this is a folder");
+    match fs::metadata(path) {
+        Ok(found) if found.is_dir() => Err(is_folder()),
+        Ok(found) if found.is_file() => File::options().append(true).open(path).map(drop),
+        // Opening a pipe would block, or end its reader's input.
+        Ok(_) => Ok(()),
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        Err(_) if path.to_string_lossy().ends_with(std::path::is_separator) => Err(is_folder()),
+        Err(_) if path.is_symlink() => probe_folder(parent(&resolve(path))),
+        Err(error) if path.file_name().is_none() => Err(error),
+        Err(_) => probe_parent(parent(path)),
+    }
+}
+
+fn parent(path: &Path) -> &Path {
+    let parent = path.parent().filter(|it| !it.as_os_str().is_empty());
+    parent.unwrap_or(Path::new("."))
+}
+
+/// Tests whether files can be created in an existing folder. Permission bits cannot tell that:
+/// they ignore read-only mounts and access control lists.
+fn probe_folder(path: &Path) -> io::Result<()> {
+    // Shards on several machines may probe one shared folder at the same time.
+    let probe = path.join(format!(".synod-{:016x}", RandomState::new().hash_one(())));
+    File::create_new(&probe)?;
+    fs::remove_file(probe)
+}
+
+/// Tests whether a folder can be written once it and its parents are created.
+fn probe_new_folder(path: &Path) -> io::Result<()> {
+    for folder in path.ancestors().filter(|it| !it.as_os_str().is_empty()) {
+        match fs::symlink_metadata(folder) {
+            Ok(_) => return probe_folder(folder),
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
+    }
+    probe_folder(Path::new("."))
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn an_input_is_recognised_under_every_name() {
+        let place = tempfile::tempdir().expect("a folder");
+        let at = |name: &str| place.path().join(name);
+        fs::create_dir_all(at("a/b")).expect("writes");
+        fs::write(at("a/in.part"), "input").expect("writes");
+        symlink("a/in.part", at("soft")).expect("links");
+        symlink("a/b", at("deep")).expect("links");
+        symlink("a/in.part", at("staged.part")).expect("links");
+        fs::hard_link(at("a/in.part"), at("hard")).expect("links");
+        let check = |name| OutputGuard::new([at("soft")]).file_with_parents("-o", &at(name));
+        for name in [
+            "a/in.part",
+            "a/./b/../in.part",
+            "deep/../in.part",
+            "new/../a/in.part",
+            "soft",
+            "hard",
+            "a/in",
+            "staged",
+        ] {
+            let refused = check(name).expect_err(name);
+            assert!(refused.contains("would overwrite the input"), "{refused}");
+        }
+        for name in ["in.part", "a/in.part2", "new/deeper/in.part"] {
+            assert_eq!(check(name), Ok(()));
+        }
+        assert_eq!(fs::read_dir(at("")).expect("reads").count(), 5);
+    }
+
+    #[test]
+    fn two_outputs_cannot_share_a_file_that_does_not_exist_yet() {
+        let place = tempfile::tempdir().expect("a folder");
+        let at = |name: &str| place.path().join(name);
+        symlink("new", at("dangling")).expect("links");
+        let mut guard = OutputGuard::new([]);
+        assert_eq!(guard.file("--one", &at("new")), Ok(()));
+        let refused = guard.file("--two", &at("dangling")).expect_err("the same");
+        assert!(refused.starts_with("--two and --one would"), "{refused}");
+        for option in ["--one", "--two"] {
+            assert_eq!(guard.file(option, Path::new("/dev/null")), Ok(()));
+        }
+    }
+
+    #[test]
+    fn unusable_paths_are_refused() {
+        let place = tempfile::tempdir().expect("a folder");
+        let at = |name: &str| place.path().join(name);
+        fs::write(at("file"), "").expect("writes");
+        fs::create_dir_all(at("folder/taken")).expect("writes");
+        symlink("loop", at("loop")).expect("links");
+        symlink("no/such", at("dangling")).expect("links");
+        let long = "x".repeat(300);
+        for name in [
+            "folder", "new/", "no/x", "file/x", "loop", "dangling", &long,
+        ] {
+            assert!(
+                OutputGuard::new([]).file("-o", &at(name)).is_err(),
+                "{name}"
+            );
+        }
+        for name in ["file", "file/x", "loop", "dangling", "folder", &long] {
+            let checked = OutputGuard::new([]).folder("-o", &at(name), ["taken"]);
+            assert!(checked.is_err(), "{name}");
+        }
+    }
+}
