@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ablation::{Ablation, Part};
 use crate::hunt::{HuntRow, Share};
+use crate::markdown_escape::{markdown_text, text_table};
 use crate::table;
 
 /// What a part of the harness does for all bugs together.
@@ -20,16 +21,20 @@ struct Worth {
 /// All tables, for a terminal.
 #[must_use]
 pub fn text(rows: &[HuntRow]) -> String {
-    render(rows, table::plain)
+    render(rows, table::plain, str::to_owned)
 }
 
 /// All tables, as Markdown.
 #[must_use]
 pub fn markdown(rows: &[HuntRow]) -> String {
-    render(rows, table::markdown)
+    render(rows, text_table, markdown_text)
 }
 
-fn render(rows: &[HuntRow], table: fn(&[&str], &[Vec<String>]) -> String) -> String {
+fn render(
+    rows: &[HuntRow],
+    table: fn(&[&str], &[Vec<String>]) -> String,
+    escape: fn(&str) -> String,
+) -> String {
     let checks = worth(rows, |ablation| &ablation.checks);
     let faults = worth(rows, |ablation| &ablation.faults);
     let scenarios = shares(rows, |row| &row.scenarios);
@@ -86,7 +91,7 @@ fn render(rows: &[HuntRow], table: fn(&[&str], &[Vec<String>]) -> String) -> Str
         let idle: Vec<String> = worths
             .into_iter()
             .filter(|worth| worth.needed.is_empty())
-            .map(|worth| worth.name)
+            .map(|worth| escape(&worth.name))
             .collect();
         if !idle.is_empty() {
             out += &format!("\n{what} that no bug of these needs: {}\n", idle.join(", "));

@@ -72,7 +72,7 @@ pub fn normalise(message: &str) -> String {
 }
 
 /// What was tried in a fork is drawn, and what failed there is not.
-fn without_fork(message: &str) -> &str {
+pub(crate) fn without_fork(message: &str) -> &str {
     let fork = message.strip_prefix("in a fork where ");
     fork.and_then(|fork| fork.find(['(', ':']).map(|end| &fork[end..]))
         .map_or(message, |what| what.trim_start_matches([':', ' ']))

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ablation::Ablation;
 use crate::interval::{ci95, median_runs};
+use crate::markdown_escape::text_table;
 use crate::record::RunRecord;
 use crate::table::{self, rounded};
 
@@ -217,7 +218,7 @@ pub fn text(rows: &[HuntRow]) -> String {
 /// The rows as a table for `sim/docs/bugs.md`.
 #[must_use]
 pub fn markdown(rows: &[HuntRow]) -> String {
-    table::markdown(
+    text_table(
         &HEADING,
         &rows.iter().map(HuntRow::cells).collect::<Vec<_>>(),
     )

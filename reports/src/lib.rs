@@ -25,6 +25,7 @@ pub mod junit;
 pub mod known;
 pub mod line;
 pub mod markdown;
+mod markdown_escape;
 pub mod pace;
 pub mod page;
 pub mod precedes;

@@ -1,16 +1,21 @@
 //! A summary for a pull request or a CI page.
 
-use crate::summary::{Summary, WithoutFailure};
+use crate::markdown_escape::{code_span, markdown_text, one_line, shortened};
+use crate::summary::{Summary, Vacuity, WithoutFailure};
 use crate::table::{self, bytes, count, duration, grouped, rounded};
 use crate::text::{coverage, vacuity, verdicts};
 
-/// The summary as Markdown. `title` says what was run.
+/// The most characters of a failure's message that the table shows.
+const MESSAGE_MAX: usize = 1_000;
+
+/// The summary as Markdown. `title` says what was run, as plain text.
 #[must_use]
 pub fn summary(summary: &Summary, title: &str) -> String {
     let mut out = format!(
-        "# Synod: {}\n\n{} of {title}: {}.\n",
+        "# Synod: {}\n\n{} of {}: {}.\n",
         summary.ending().word(),
         count(summary.runs, "run"),
+        markdown_text(title),
         verdicts(summary)
     );
     for (title, failures) in [
@@ -24,17 +29,13 @@ pub fn summary(summary: &Summary, title: &str) -> String {
         let rows: Vec<_> = failures
             .iter()
             .map(|failure| {
-                let repro = failure
-                    .repro
-                    .as_deref()
-                    .map(|path| format!("`{path}`"))
-                    .unwrap_or_default();
+                let repro = failure.repro.as_deref().map(code_span).unwrap_or_default();
                 vec![
-                    failure.class.clone(),
-                    failure.check.clone(),
+                    markdown_text(&failure.class),
+                    markdown_text(&failure.check),
                     grouped(failure.count),
-                    format!("{} seed {}", failure.scenario, failure.seed),
-                    failure.message.clone(),
+                    format!("{} seed {}", markdown_text(&failure.scenario), failure.seed),
+                    markdown_text(&shortened(&failure.message, MESSAGE_MAX)),
                     repro,
                 ]
             })
@@ -47,13 +48,20 @@ pub fn summary(summary: &Summary, title: &str) -> String {
     if !summary.known.is_empty() {
         out.push_str("\n## Known\n\n");
         for known in &summary.known {
-            out.push_str(&format!("- {}\n", known.sentence()));
+            out.push_str(&format!("- {}\n", markdown_text(&known.sentence())));
         }
     }
     if !summary.vacuous.is_empty() {
         out.push_str("\n## Never happened\n\n");
         for found in &summary.vacuous {
-            out.push_str(&format!("- {}\n", vacuity(found)));
+            // The sentence puts the name between single backticks.
+            let escaped = Vacuity {
+                what: markdown_text(&found.what),
+                name: one_line(&found.name).replace('`', "'"),
+                scenario: found.scenario.as_deref().map(markdown_text),
+                runs: found.runs,
+            };
+            out.push_str(&format!("- {}\n", vacuity(&escaped)));
         }
     }
     out.push_str("\n## Scenarios\n\n");
@@ -62,7 +70,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
         .iter()
         .map(|(name, totals)| {
             vec![
-                name.clone(),
+                markdown_text(name),
                 grouped(totals.runs),
                 grouped(totals.failed),
                 grouped(totals.faults.values().sum()),
@@ -78,7 +86,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
     if !coverage.is_empty() {
         out.push_str("\n## Coverage\n\n");
         for line in coverage {
-            out.push_str(&format!("- {line}\n"));
+            out.push_str(&format!("- {}\n", markdown_text(&line)));
         }
     }
     out.push_str("\n## Totals\n\n");
@@ -120,9 +128,10 @@ pub fn summary(summary: &Summary, title: &str) -> String {
 /// How rare a failure is at least, where none came in enough runs.
 fn without_failure(clean: &WithoutFailure) -> String {
     let strategies = clean.strategies.iter();
-    let strategies = strategies.map(|(name, clean)| (format!("strategy `{name}`"), clean));
+    let strategies =
+        strategies.map(|(name, clean)| (format!("strategy {}", code_span(name)), clean));
     let scenarios = clean.scenarios.iter();
-    let scenarios = scenarios.map(|(name, clean)| (name.clone(), clean));
+    let scenarios = scenarios.map(|(name, clean)| (markdown_text(name), clean));
     let rows: Vec<_> = strategies
         .chain(scenarios)
         .map(|(name, clean)| {
@@ -157,8 +166,8 @@ mod tests {
         );
         assert!(
             text.contains(
-                "| safety | linearizability | 1 | safety/stale-read seed 1 | key \"x\": read <2> \
-                 & found 1 | `failures/x/repro.toml` |"
+                "| safety | linearizability | 1 | safety/stale-read seed 1 | key \"x\": read &lt;2&gt; \
+                 &amp; found 1 | `failures/x/repro.toml` |"
             ),
             "{text}"
         );
@@ -170,5 +179,42 @@ mod tests {
             text.contains("## Coverage\n\n- never delivered in the chaos"),
             "{text}"
         );
+    }
+
+    #[test]
+    fn user_text_is_never_markup() {
+        use crate::known::Known;
+        use crate::summary::{Clean, Vacuity};
+
+        let evil = || "x\r# <b>[link](y)</b> | `".to_owned();
+        let mut summary = crate::text::tests::example();
+        let failure = &mut summary.failures[0];
+        (failure.check, failure.scenario, failure.message) = (evil(), evil(), evil().repeat(9_999));
+        summary.known = vec![Known {
+            fingerprint: evil(),
+            scenarios: vec![evil()],
+            reason: evil(),
+            until: evil(),
+            runs: 0,
+        }];
+        summary.vacuous = vec![Vacuity {
+            what: "fault".to_owned(),
+            name: "kill".to_owned(),
+            scenario: Some(evil()),
+            runs: 200,
+        }];
+        summary.scenarios.insert(evil(), Default::default());
+        let clean = Clean {
+            runs: 200,
+            residual_risk: 0.01,
+        };
+        summary.without_failure.scenarios.insert(evil(), clean);
+        let pairs = &mut summary.coverage.fault_pairs;
+        pairs.insert(evil(), [(evil(), 0)].into());
+        let text = super::summary(&summary, &evil());
+        for markup in ["<b>", "[link]", "\r", " | `x", "</b>"] {
+            assert!(!text.contains(markup), "{markup}: {text}");
+        }
+        assert!(text.len() < 10_000, "{}", text.len());
     }
 }

@@ -123,7 +123,7 @@ pub fn plain(heading: &[&str], rows: &[Vec<String>]) -> String {
     out
 }
 
-/// The same as a Markdown table.
+/// The same as a Markdown table. The cells are Markdown: only `|` and line breaks are escaped.
 #[must_use]
 pub fn markdown(heading: &[&str], rows: &[Vec<String>]) -> String {
     let line = |cells: &mut dyn Iterator<Item = String>| {
@@ -135,7 +135,7 @@ pub fn markdown(heading: &[&str], rows: &[Vec<String>]) -> String {
         out.push_str(&line(
             &mut row
                 .iter()
-                .map(|cell| cell.replace('|', "\\|").replace('\n', " ")),
+                .map(|cell| cell.replace('|', "\\|").replace(['\n', '\r'], " ")),
         ));
     }
     out

@@ -3,13 +3,25 @@
 
 use serde::Serialize;
 
-use crate::fingerprint::normalise;
+use crate::fingerprint::without_fork;
+use crate::markdown_escape::{
+    code_span, fenced_block, indented_block, markdown_text, one_line, shortened,
+};
 use crate::precedes::Preceded;
 use crate::summary::Failure;
 use crate::table::count;
 
 /// A title says so many characters of the message.
 const TITLE_MAX: usize = 90;
+/// The most characters of a check's name in a title. GitHub allows 256 for the whole title.
+const CHECK_MAX: usize = 60;
+/// The most bytes of a body. GitHub rejects more than 65,536 characters; the rest is room for the
+/// heading of [`Issue::to_markdown`] and a final newline.
+const BODY_MAX: usize = 64_000;
+/// The most characters of the failure's message in a body.
+const MESSAGE_MAX: usize = 4_000;
+/// The most characters of any other user text in a body's sentences.
+const PHRASE_MAX: usize = 500;
 
 /// What the sweep was.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -29,14 +41,23 @@ pub struct Sweep<'a> {
 pub struct Issue {
     /// The failure.
     pub fingerprint: String,
-    /// A line that stays the same from seed to seed.
+    /// The check and the start of the first failing run's message, as plain text. It may differ
+    /// between sweeps: use [`Self::marker`] to find duplicates.
     pub title: String,
     /// What the body holds, and no other issue.
     pub marker: String,
-    /// Markdown.
+    /// Markdown, short enough for a GitHub issue.
     pub body: String,
     /// Runs that failed so.
     pub runs: u64,
+}
+
+impl Issue {
+    /// The issue as one Markdown document, with the title as its heading.
+    #[must_use]
+    pub fn to_markdown(&self) -> String {
+        format!("# {}\n\n{}\n", markdown_text(&self.title), self.body)
+    }
 }
 
 /// The marker of a failure.
@@ -62,18 +83,17 @@ pub fn issue(
         seed,
         ..
     } = failure;
-    let first = message.lines().next().unwrap_or_default();
-    // Some messages begin with the check's name.
-    let first = first.strip_prefix(check.as_str()).unwrap_or(first).trim();
-    let short: String = normalise(first).chars().take(TITLE_MAX).collect();
+    let phrase = |text: &str| markdown_text(&shortened(text, PHRASE_MAX));
     let marker = marker(fingerprint);
     let mut body = format!(
-        "<!-- {marker} -->\n`{check}` fails ({class}) in {} of {} of {}, first {scenario} seed \
-         {seed}:\n\n{}",
+        "<!-- {marker} -->\n{} fails ({}) in {} of {} of {}, first {} seed {seed}:\n\n{}",
+        code_span(&shortened(check, CHECK_MAX)),
+        phrase(class),
         count(failure.count, "run"),
         sweep.runs,
-        sweep.title,
-        quoted(message),
+        phrase(sweep.title),
+        phrase(scenario),
+        indented_block(&shortened(message, MESSAGE_MAX)),
     );
     if let Some(preceded) = preceded {
         body.push_str(&format!(
@@ -82,35 +102,53 @@ pub fn issue(
             count(preceded.scenarios, "scenario")
         ));
         for sentence in preceded.sentences() {
-            body.push_str(&format!("{sentence}\n"));
+            body.push_str(&format!("{}\n", phrase(&sentence)));
         }
     }
-    body.push_str(&format!(
-        "\nWith {}:\n\n```sh\nsynod replay {scenario} --seed {seed}{}\n```\n",
-        sweep.build, sweep.options
-    ));
+    // A truncated command or reproducer would describe a different run, so each is whole or absent.
+    let mut add_whole = |section: String, what: &str, file: &str| {
+        // Both notes must still fit.
+        if body.len() + section.len() <= BODY_MAX - 1_000 {
+            body.push_str(&section);
+        } else {
+            body.push_str(&format!(
+                "\nThe {what} is too long for an issue: see `failures/{fingerprint}/{file}` in \
+                 the sweep's results.\n"
+            ));
+        }
+    };
+    let command = format!("synod replay {scenario} --seed {seed}{}", sweep.options);
+    let (build, command) = (phrase(sweep.build), fenced_block("sh", &command));
+    add_whole(
+        format!("\nWith {build}:\n\n{command}"),
+        "command",
+        "repro.toml",
+    );
     if let Some(shrunk) = shrunk {
-        body.push_str(&format!(
+        let section = format!(
             "\nThe smallest run that was found; save it as `shrunk.toml`, then `synod replay \
-             shrunk.toml` and `synod explain shrunk.toml`:\n\n```toml\n{}\n```\n",
-            shrunk.trim_end()
-        ));
+             shrunk.toml` and `synod explain shrunk.toml`:\n\n{}",
+            fenced_block("toml", shrunk)
+        );
+        add_whole(section, "smallest reproducer", "shrunk.toml");
     }
     Issue {
         fingerprint: fingerprint.clone(),
-        title: format!("{check}: {short}"),
+        title: title(check, message),
         marker,
         body,
         runs: failure.count,
     }
 }
 
-/// A message as a block of code, whatever is in it.
-fn quoted(message: &str) -> String {
-    message
-        .lines()
-        .map(|line| format!("    {line}\n"))
-        .collect()
+fn title(check: &str, message: &str) -> String {
+    let first = without_fork(message).lines().next().unwrap_or_default();
+    // Some messages begin with the check's name.
+    let rest = first
+        .strip_prefix(check)
+        .and_then(|it| it.strip_prefix([' ', ':']));
+    let short = shortened(rest.unwrap_or(first).trim(), TITLE_MAX);
+    one_line(&format!("{}: {short}", shortened(check, CHECK_MAX)))
 }
 
 #[cfg(test)]
@@ -133,9 +171,70 @@ mod tests {
         has("in 1 run of 3 of the mix, seeds 0..3, first safety/stale-read seed 1:\n\n    key");
         has("synod replay safety/stale-read --seed 1 --checks client\n```\n");
         has("```toml\nformat = 1\n```\n");
-        // Another seed's particulars change the text, and neither the title nor the marker.
         failure.message = "key \"other\": read <77> & found 8".to_owned();
         let other = issue(&failure, None, None, &sweep);
-        assert_eq!((&one.title, &one.marker), (&other.title, &other.marker));
+        assert_eq!(one.marker, other.marker);
+        assert_eq!(other.title, format!("linearizability: {}", failure.message));
+        assert!(
+            other
+                .to_markdown()
+                .contains("read &lt;77&gt; &amp; found 8\n")
+        );
+    }
+
+    #[test]
+    fn a_title_keeps_its_numbers_and_is_one_short_line() {
+        assert_eq!(
+            title("ghost", "r1 lost slot 4\nmore"),
+            "ghost: r1 lost slot 4"
+        );
+        assert_eq!(title("contract", "contract x: 1\r2"), "contract: x: 1 2");
+        assert_eq!(title("port", "ports differ"), "port: ports differ");
+        let long = "é".repeat(999);
+        assert!(title(&long, &long).chars().count() <= 256);
+    }
+
+    /// An issue in which all user text is `text`.
+    fn issue_of(text: &str, shrunk: &str) -> Issue {
+        let failure = Failure {
+            check: text.to_owned(),
+            message: text.to_owned(),
+            scenario: text.to_owned(),
+            ..crate::text::tests::example().failures.remove(0)
+        };
+        let sweep = Sweep {
+            title: text,
+            runs: 3,
+            build: text,
+            options: text,
+        };
+        issue(&failure, None, Some(shrunk), &sweep)
+    }
+
+    #[test]
+    fn user_text_stays_inside_its_code_block() {
+        let evil = "a\n```\n# Heading\r<b>";
+        let body = issue_of(evil, evil).body;
+        // The first sentence starts with the check's name as inline code.
+        let (_, body) = body.split_once(" fails (").expect("the first sentence");
+        let outside: String = body.split("\n````").step_by(2).collect();
+        assert_eq!(body.matches("\n````").count(), 4, "{body}");
+        let starts_block = |line: &str| line.starts_with(['#', '`']);
+        assert!(!outside.split(['\n', '\r']).any(starts_block), "{body}");
+    }
+
+    #[test]
+    fn a_body_fits_into_a_github_issue() {
+        for text in ["x", "\n", "&", "@", "`", "𝄞", "𝄞\n"] {
+            for (times, shrunk) in [(1, 62_000), (1, 70_000), (3_000, 1), (99_999, 30_000)] {
+                let shrunk = "s".repeat(shrunk);
+                let issue = issue_of(&text.repeat(times), &shrunk);
+                let bytes = issue.to_markdown().len();
+                assert!(bytes < 65_536, "{text:?} {times}: {bytes}");
+                assert!(issue.body.contains(&issue.marker));
+                let is_named = issue.body.contains("/shrunk.toml` in the sweep's results");
+                assert_ne!(issue.body.contains(&format!("\n{shrunk}\n")), is_named);
+            }
+        }
     }
 }

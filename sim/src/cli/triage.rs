@@ -63,7 +63,7 @@ pub fn run(arguments: &TriageArgs) -> u8 {
         Format::Human if issues.is_empty() => print("nothing failed\n"),
         Format::Human => {
             for one in &issues {
-                print(&text(one));
+                print(&one.to_markdown());
             }
         }
         Format::Json => print(&document(&issues, Format::Json)),
@@ -74,10 +74,6 @@ pub fn run(arguments: &TriageArgs) -> u8 {
     exit::PASSED
 }
 
-fn text(issue: &Issue) -> String {
-    format!("# {}\n\n{}\n", issue.title, issue.body)
-}
-
 fn file_name(issue: &Issue) -> String {
     format!("{}.md", issue.fingerprint)
 }
@@ -85,7 +81,7 @@ fn file_name(issue: &Issue) -> String {
 fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
     fs::create_dir_all(out)?;
     for one in issues {
-        fs::write(out.join(file_name(one)), text(one))?;
+        fs::write(out.join(file_name(one)), one.to_markdown())?;
     }
     Ok(())
 }
@@ -155,7 +151,7 @@ mod tests {
         let file = out.join(format!("{}.md", failure.fingerprint));
         let text = fs::read_to_string(file).expect("reads");
         assert!(
-            text.starts_with("# agreement: slot #: two values\n"),
+            text.starts_with("# agreement: slot 0: two values\n"),
             "{text}"
         );
         assert!(issues(&out).is_err_and(|message| message.contains("run.json")));
