@@ -40,6 +40,42 @@ pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) 
         .collect()
 }
 
+/// Rewrites text so that a GitHub Actions runner finds no workflow command in it.
+///
+/// The runner obeys `::` at the start of a line, after any white space, and `##[` anywhere. One
+/// character of each becomes a `\u` escape, which keeps the value of a JSON string.
+#[must_use]
+pub fn without_commands(text: &str) -> String {
+    let defuse = |line: &str| {
+        if line.trim_start().starts_with("::") {
+            line.replacen(':', r"\u003a", 1)
+        } else {
+            line.to_owned()
+        }
+    };
+    let lines: String = text.split_inclusive(['\n', '\r']).map(defuse).collect();
+    lines.replace("##[", r"##\u005b")
+}
+
+/// Cuts a step summary at a line end so that it fits after `used` bytes of the same step. The
+/// runner discards a summary above 1 MiB.
+#[must_use]
+pub fn step_summary(markdown: &str, used: u64) -> String {
+    const BYTES_MAX: u64 = 1 << 20;
+    const NOTE: &str = "\nTruncated: the whole summary is `summary.md` in the results.\n";
+    let room = usize::try_from(BYTES_MAX.saturating_sub(used)).unwrap_or_default();
+    if markdown.len() <= room {
+        return markdown.to_owned();
+    }
+    let Some(room) = room.checked_sub(NOTE.len()) else {
+        return String::new();
+    };
+    let line_end = markdown.as_bytes()[..room]
+        .iter()
+        .rposition(|it| *it == b'\n');
+    format!("{}{NOTE}", &markdown[..line_end.map_or(0, |end| end + 1)])
+}
+
 /// The text of a command.
 fn data(text: &str) -> String {
     text.replace('%', "%25")
@@ -78,5 +114,29 @@ mod tests {
             "{}",
             many[0]
         );
+    }
+
+    #[test]
+    fn commands_are_defused_and_json_keeps_its_value() {
+        assert_eq!(
+            without_commands("a::b\n  ::error::x\r:::y ##[z]"),
+            "a::b\n  \\u003a:error::x\r\\u003a::y ##\\u005bz]"
+        );
+        let value = serde_json::json!(["\n::error::x", "\\##[error]"]);
+        let json = without_commands(&format!("{value:#}"));
+        assert!(!json.contains("##["));
+        assert_eq!(serde_json::from_str(&json).ok(), Some(value));
+        let page = crate::page::html::html(&Default::default());
+        assert_eq!(without_commands(&page), page);
+    }
+
+    #[test]
+    fn a_step_summary_stays_within_its_limit() {
+        let long = "é line\n".repeat(200_000);
+        assert_eq!(step_summary("short\n", 9), "short\n");
+        let cut = step_summary(&long, 1_001);
+        assert!((1_000_000..=(1 << 20) - 1_001).contains(&cut.len()));
+        assert!(cut.contains("é line\n\nTruncated"));
+        assert_eq!(step_summary(&long, 1 << 20), "");
     }
 }

@@ -72,7 +72,7 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
     };
     settings.scenarios = vec![name.clone()];
     if let Err(message) = tried(&name, seeds, &settings) {
-        panic!("{message}");
+        panic!("{}", crate::sweep::job_log::inert(&message));
     }
 }
 

@@ -352,3 +352,46 @@ fn unusable_outputs_are_refused_before_any_work() {
         "nothing is left behind"
     );
 }
+
+#[test]
+fn user_text_issues_no_workflow_command() {
+    let place = folder();
+    let at = place.path();
+    std::fs::write(at.join("hostile.toml"), HOSTILE).expect("writes");
+    std::fs::write(
+        at.join("broken.toml"),
+        "format = 1\n##[error]x\ny = ##[error]x",
+    )
+    .expect("writes");
+    let github = [
+        ("GITHUB_ACTIONS", "true"),
+        ("GITHUB_STEP_SUMMARY", "step.md"),
+    ];
+    for (words, annotations) in [
+        ("sweep hostile.toml --seeds 0..1 --shrink 1 -v --out out", 1),
+        ("replay hostile.toml --seed 0 -vv", 0),
+        ("scenario show hostile.toml --seed 0", 0),
+        ("scenario check broken.toml", 0),
+        ("triage out", 0),
+        ("triage out --format jsonl", 0),
+    ] {
+        let answer = run_with(at, &words.split(' ').collect::<Vec<_>>(), &github);
+        let log = answer.data + &answer.said;
+        assert!(log.contains(r"##\u005berror]"), "{words}: {log}");
+        let is_command = |line: &&str| line.trim_start().starts_with("::") || line.contains("##[");
+        let commands: Vec<&str> = log.split(['\n', '\r']).filter(is_command).collect();
+        assert_eq!(commands.len(), annotations, "{words}: {commands:?}");
+        assert!(
+            commands
+                .iter()
+                .all(|it| it.starts_with("::error title=hostile seed 0::"))
+        );
+    }
+    for file in ["step.md", "out/summary.md"] {
+        let text = std::fs::read_to_string(at.join(file)).expect("reads");
+        assert!(
+            text.contains("&lt;script&gt;") && !text.contains('<'),
+            "{text}"
+        );
+    }
+}

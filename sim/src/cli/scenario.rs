@@ -19,6 +19,7 @@ use crate::scenario::load::load_file;
 use crate::scenario::model::Scenario;
 use crate::scenario::problem::LoadError;
 use crate::scenario::schema;
+use crate::sweep::job_log::inert;
 
 /// What to do with scenarios.
 #[derive(Clone, Debug, Subcommand)]
@@ -105,7 +106,7 @@ fn print(text: &str) -> u8 {
 }
 
 fn tell(text: &str) -> u8 {
-    let _ = writeln!(std::io::stderr().lock(), "{text}");
+    let _ = writeln!(std::io::stderr().lock(), "{}", inert(text));
     WRONG
 }
 

@@ -14,7 +14,7 @@ use synod_reports::tally::EXPECTED_FAILURE;
 use synod_reports::{github, markdown, text};
 
 use crate::cli::options::Global;
-use crate::cli::terminal::{invocation, print, quoted, say};
+use crate::cli::terminal::{invocation, print, quoted, say, workflow_command};
 use crate::cli::which::options_of;
 use crate::scenario::library::cell_of;
 use crate::sweep::file::put;
@@ -157,7 +157,7 @@ pub fn tell_github(
         Path::new(&file).is_file().then_some(file)
     };
     for line in github::annotations(summary, file_of) {
-        say(&line);
+        workflow_command(&line);
     }
     let Some(page) = step_summary_file(variable) else {
         return Ok(());
@@ -166,7 +166,10 @@ pub fn tell_github(
     open.create(true)
         .append(true)
         .open(&page)
-        .and_then(|mut file| file.write_all(markdown::summary(summary, &info.title()).as_bytes()))
+        .and_then(|mut file| {
+            let text = markdown::summary(summary, &info.title());
+            file.write_all(github::step_summary(&text, file.metadata()?.len()).as_bytes())
+        })
         .map_err(|error| format!("{page}: {error}"))
 }
 

@@ -14,6 +14,7 @@ use tracing_subscriber::{EnvFilter, Layer};
 
 use crate::cli::exit;
 use crate::cli::options::{Color, Global};
+use crate::sweep::job_log::inert;
 use crate::sweep::pool::Broken;
 use crate::trace::logged::Logged;
 
@@ -53,7 +54,10 @@ struct Unheard(std::io::Stderr);
 
 impl Write for Unheard {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        Ok(self.0.write(bytes).unwrap_or(bytes.len()))
+        let _ = self
+            .0
+            .write_all(inert(&String::from_utf8_lossy(bytes)).as_bytes());
+        Ok(bytes.len())
     }
 
     fn flush(&mut self) -> std::io::Result<()> {
@@ -69,7 +73,9 @@ static UNPRINTED: AtomicBool = AtomicBool::new(false);
 /// [`settled`] knows of it.
 pub fn print(text: &str) {
     let mut out = anstream::stdout();
-    let printed = out.write_all(text.as_bytes()).and_then(|()| out.flush());
+    let printed = out
+        .write_all(inert(text).as_bytes())
+        .and_then(|()| out.flush());
     if let Err(error) = printed
         && error.kind() != std::io::ErrorKind::BrokenPipe
         && !UNPRINTED.swap(true, Ordering::Relaxed)
@@ -90,7 +96,12 @@ pub fn settled(status: u8) -> u8 {
 
 /// Says something on standard error.
 pub fn say(text: &str) {
-    let _ = writeln!(anstream::stderr(), "{text}");
+    let _ = writeln!(anstream::stderr(), "{}", inert(text));
+}
+
+/// Prints a GitHub Actions workflow command, which [`say`] would defuse.
+pub(super) fn workflow_command(line: &str) {
+    let _ = writeln!(anstream::stderr(), "{line}");
 }
 
 /// Says what went wrong and returns the status.

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use crate::sweep::cost::cpu_of;
+use crate::sweep::job_log::inert;
 use crate::sweep::lost::{CRASH, ENDLESS, HANG, OUT_OF_MEMORY};
 use crate::sweep::memory::is_refusal;
 use crate::sweep::settings::{Item, Settings};
@@ -98,7 +99,7 @@ impl Child {
         let printed = move |line: &str| {
             if shows_printed {
                 // Who does not read it has no use for it.
-                let _ = writeln!(std::io::stderr(), "{line}");
+                let _ = writeln!(std::io::stderr(), "{}", inert(line));
             }
         };
         let (sender, said) = mpsc::channel();

@@ -35,6 +35,7 @@ pub mod golden;
 pub mod hoarder;
 pub mod hunt;
 pub mod job;
+pub(crate) mod job_log;
 pub mod known;
 pub mod lost;
 pub mod memory;
