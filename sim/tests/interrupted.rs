@@ -267,3 +267,45 @@ fn a_folder_of_another_version_is_read_or_refused_in_a_sentence() {
     assert_eq!(status(place, "sweep --resume swept"), Some(0));
     assert_eq!(status(place, "merge swept -o out"), Some(0));
 }
+
+#[test]
+fn a_killed_sweep_keeps_its_cpu_time() {
+    let place = tempfile::tempdir().expect("a folder");
+    let place = place.path();
+    let json = |file: &str| -> Option<Value> {
+        serde_json::from_slice(&std::fs::read(place.join(file)).ok()?).ok()
+    };
+    let number = |value: &Value| value.as_f64().expect("a number");
+    let mut saved = (0.0, 0.0);
+    for words in [
+        "sweep smoke/healthy-3 --time 1h --jobs 1 --out out",
+        "sweep --resume out --jobs 1",
+    ] {
+        let mut child = synod(place, words).spawn().expect("it starts");
+        let deadline = Instant::now() + Duration::from_secs(60);
+        let read = || {
+            json("out/cost.json")
+                .map(|it| (number(&it["runs"]), number(&it["cost"]["cpu_seconds"])))
+        };
+        while read().is_none_or(|(runs, _)| runs < saved.0 + 30.0) && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        child.kill().and_then(|()| child.wait()).expect("it ends");
+        let now = read().expect("the cost was saved");
+        assert!(
+            now.0 >= saved.0 + 30.0 && now.1 > saved.1,
+            "{saved:?}, then {now:?}"
+        );
+        saved = now;
+    }
+    assert_eq!(status(place, "merge out -o merged"), Some(130));
+    assert_eq!(
+        status(place, "sweep --resume out --jobs 1 --time 1ms"),
+        Some(0)
+    );
+    for file in ["merged/summary.json", "out/summary.json"] {
+        let cpu = number(&json(file).expect("a summary")["cpu_seconds"]);
+        assert!(cpu >= saved.1 * 0.999, "{file}: {cpu} s, saved {saved:?}");
+    }
+    assert_eq!(json("out/cost.json"), None);
+}

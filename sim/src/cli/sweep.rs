@@ -286,10 +286,10 @@ fn resume(path: &Path) -> Result<Begun, String> {
     shelf::check_unchanged(&info.settings)
         .map_err(|message| format!("{}: {message}", path.display()))?;
     let known = results(path, &info)?.map(|line| line.map(|(place, _)| place));
-    let known = known.collect::<Result<_, _>>().map_err(|message| {
+    let known: BTreeSet<u64> = known.collect::<Result<_, _>>().map_err(|message| {
         format!("{message}; delete that line, and its run is made again, or sweep anew")
     })?;
-    let cost = folder::read_cost(path)?;
+    let cost = folder::read_spent(path)?.extended_to(known.len() as u64);
     // Through the link, the results of another sweep could take this one's place meanwhile.
     let path = path
         .canonicalize()

@@ -24,6 +24,7 @@ use crate::sweep::repeats::{self, Repeats, Waiting};
 use crate::sweep::results::Placed;
 use crate::sweep::roster::Roster;
 use crate::sweep::settings::{Item, Keep};
+use crate::sweep::spent::{SAVE_INTERVAL, Spent};
 
 /// How a sweep is made; none of this changes its results, [`Self::time`] apart, which ends them
 /// sooner.
@@ -40,7 +41,7 @@ pub struct Conduct<'a> {
     pub known: BTreeSet<u64>,
     /// Their results, in order.
     pub results: Box<dyn Iterator<Item = Placed> + 'a>,
-    /// What that one cost.
+    /// What those runs cost. A CPU time of 0 means unknown, and is estimated from the new runs.
     pub known_cost: Cost,
 }
 
@@ -90,11 +91,13 @@ pub fn sweep(
         max_fail: info.max_fail,
     };
     let mut seen = (known.len() as u64, 0);
-    let (mut rss, mut cpu_of_runs) = (
-        peak_rss_of_this().max(conduct.known_cost.peak_rss_bytes),
-        Duration::ZERO,
-    );
-    let mut by_scenario = conduct.known_cost.by_scenario;
+    let before = conduct.known_cost;
+    let mut spent = Spent {
+        runs: if before.cpu_seconds > 0.0 { seen.0 } else { 0 },
+        cost: before.clone(),
+    };
+    spent.cost.peak_rss_bytes = peak_rss_of_this().max(before.peak_rss_bytes);
+    let mut next_save = began;
     let waiting = Waiting::default();
     let mut repeats = Repeats::new(roster, &waiting);
     let mut enough = ledger.drain(&mut order, &mut repeats).is_break();
@@ -117,15 +120,23 @@ pub fn sweep(
     };
     if !enough {
         let worked = pool.work(place_of_work, &mut next, &mut |report| {
-            rss = rss.max(report.rss);
-            let cpu = Duration::from_nanos(report.cpu_ns);
-            cpu_of_runs += cpu;
-            *by_scenario
+            let cost = &mut spent.cost;
+            let cpu = Duration::from_nanos(report.cpu_ns).as_secs_f64();
+            cost.peak_rss_bytes = cost.peak_rss_bytes.max(report.rss);
+            cost.cpu_seconds += cpu;
+            cost.wall_seconds = before.wall_seconds + began.elapsed().as_secs_f64();
+            *cost
+                .by_scenario
                 .entry(report.line.record.scenario.clone())
-                .or_default() += cpu.as_secs_f64();
+                .or_default() += cpu;
             if Repeats::is_one(&report) {
                 ledger.keep(&mut repeats, &report);
                 return ControlFlow::Continue(());
+            }
+            spent.runs += 1;
+            if Instant::now() >= next_save {
+                ledger.write(|folder| spent.save(folder.path()));
+                next_save = Instant::now() + SAVE_INTERVAL;
             }
             seen.0 += 1;
             seen.1 += u64::from(report.line.record.verdict.is_failure());
@@ -172,16 +183,12 @@ pub fn sweep(
         error,
         ..
     } = ledger;
-    let cpu = match (cpu_before, cpu_of_all()) {
-        (Some(before), Some(after)) => after.saturating_sub(before),
-        _ => cpu_of_runs,
-    };
-    let cost = Cost {
-        cpu_seconds: conduct.known_cost.cpu_seconds + cpu.as_secs_f64(),
-        wall_seconds: conduct.known_cost.wall_seconds + began.elapsed().as_secs_f64(),
-        peak_rss_bytes: rss,
-        by_scenario,
-    };
+    // Unlike the sum over runs, this includes the coordinator and the start of each worker.
+    if let (Some(start), Some(end)) = (cpu_before, cpu_of_all()) {
+        spent.cost.cpu_seconds = before.cpu_seconds + end.saturating_sub(start).as_secs_f64();
+    }
+    spent.cost.wall_seconds = before.wall_seconds + began.elapsed().as_secs_f64();
+    let cost = spent.extended_to(seen.0);
     let unread = unread.take();
     let is_whole = unread.is_none();
     broken.extend(unread);

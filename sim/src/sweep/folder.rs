@@ -26,6 +26,7 @@ use crate::sweep::outputs::OutputGuard;
 use crate::sweep::seeds::{Seeds, Shard};
 use crate::sweep::settings::{Judges, Settings};
 use crate::sweep::source::Selection;
+use crate::sweep::spent::{self, Spent};
 use crate::trace::tale::{Depth, text_of};
 
 /// `run.json`: everything that the results are a function of, and nothing else.
@@ -246,6 +247,7 @@ impl Folder {
             }
             remove_summaries(path)?;
             remove(fs::remove_file(path.join(BESIDE)))?;
+            remove(fs::remove_file(path.join(spent::FILE)))?;
             remove(fs::remove_dir_all(failures))?;
         } else if let Some(file) = ours().find(|name| is_something(&path.join(name))) {
             let message = format!(
@@ -278,8 +280,10 @@ impl Folder {
         known: impl Iterator<Item = Result<(u64, ResultLine), String>>,
     ) -> io::Result<Self> {
         let held = hold(path)?;
-        let spent = read_cost(path).map_err(io::Error::other)?.wall_seconds;
-        let spent = Duration::try_from_secs_f64(spent).unwrap_or_default();
+        let spent = read_spent(path).map_err(io::Error::other)?;
+        // The summary is about to be removed, and this part may be killed too.
+        spent.save(path)?;
+        let spent = Duration::try_from_secs_f64(spent.cost.wall_seconds).unwrap_or_default();
         let beside = path.join(BESIDE);
         if beside.exists() {
             let both = path.join("results.jsonl.both");
@@ -394,6 +398,7 @@ impl Folder {
     pub fn finish(&mut self, summary: &Summary, title: &str) -> io::Result<()> {
         self.settle()?;
         put(&self.path.join("summary.json"), summary.to_json())?;
+        remove(fs::remove_file(self.path.join(spent::FILE)))?;
         put(
             &self.path.join("summary.md"),
             synod_reports::markdown::summary(summary, title),
@@ -443,7 +448,7 @@ const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT];
 
 /// What a sweep writes over.
 fn ours() -> impl Iterator<Item = &'static str> {
-    SUMMARIES.into_iter().chain([RESULTS])
+    SUMMARIES.into_iter().chain([RESULTS, spent::FILE])
 }
 
 /// The paths of the files that a result folder may hold, apart from `failures/`.
@@ -527,23 +532,34 @@ pub fn read_summary(path: &Path) -> Result<Option<Summary>, String> {
     }
 }
 
-/// What the sweep in a folder has cost so far. Of one that came to a sudden end its time alone is known:
-/// `run.json` is as old as the sweep is without its pauses.
+/// What the sweep in a folder has cost so far.
 ///
 /// # Errors
 /// As of [`read_summary`].
 pub fn read_cost(path: &Path) -> Result<Cost, String> {
+    read_spent(path).map(|spent| spent.cost)
+}
+
+/// Reads the cost from the summary or, for a sweep that was killed, from its last saved cost.
+pub(crate) fn read_spent(path: &Path) -> Result<Spent, String> {
     if let Some(summary) = read_summary(path)? {
-        return Ok(summary.cost());
+        let cost = summary.cost();
+        let runs = if cost.cpu_seconds > 0.0 {
+            summary.runs
+        } else {
+            0
+        };
+        return Ok(Spent { runs, cost });
     }
+    // The age of `run.json` is the sweep's wall time without its pauses.
     let written = |name: &str| fs::metadata(path.join(name)).and_then(|file| file.modified());
     let last = written(BESIDE).or_else(|_| written(RESULTS));
     let lasted = last.ok().zip(written(RUN).ok());
     let lasted = lasted.and_then(|(last, began)| last.duration_since(began).ok());
-    Ok(Cost {
-        wall_seconds: lasted.unwrap_or_default().as_secs_f64(),
-        ..Cost::default()
-    })
+    let mut spent = Spent::load(path);
+    let wall_seconds = &mut spent.cost.wall_seconds;
+    *wall_seconds = wall_seconds.max(lasted.unwrap_or_default().as_secs_f64());
+    Ok(spent)
 }
 
 /// Points `latest` beside the folder to it, where the system has links. Failing to is not worth a

@@ -16,6 +16,7 @@ use crate::sweep::outputs::OutputGuard;
 use crate::sweep::results::{Joined, Placed, results};
 use crate::sweep::roster::Roster;
 use crate::sweep::shrinking::keep_first;
+use crate::sweep::spent::Spent;
 
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -41,32 +42,34 @@ pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error
     let whole = fit(shards, &infos).map_err(Error::Input)?;
     let inputs = shards.iter().flat_map(|path| folder::files(path));
     folder::check_output(&mut OutputGuard::new(inputs), "--out", out).map_err(Error::Input)?;
-    let mut cost = Cost::default();
+    let (mut spent, mut runs) = (Spent::default(), 0);
     let mut interrupted = false;
     for (path, info) in shards.iter().zip(&infos) {
         let summary = read_summary(path).map_err(Error::Input)?;
-        is_whole(path, info, summary.as_ref()).map_err(Error::Input)?;
+        runs += count_runs(path, info, summary.as_ref()).map_err(Error::Input)?;
         // A shard without a summary came to a sudden end.
         interrupted |= summary.as_ref().is_none_or(|summary| summary.interrupted);
-        if let Some(summary) = &summary {
-            cost.cpu_seconds += summary.cpu_seconds;
-            cost.wall_seconds = cost.wall_seconds.max(summary.wall_seconds);
-            cost.add_by_scenario(&summary.cpu_seconds_by_scenario);
-            cost.peak_rss_bytes = cost.peak_rss_bytes.max(summary.peak_rss_bytes);
-        }
+        spent.add_shard(&folder::read_spent(path).map_err(Error::Input)?);
     }
-    write(shards, &infos, out, whole, cost, interrupted)
+    write(
+        shards,
+        &infos,
+        out,
+        whole,
+        spent.extended_to(runs),
+        interrupted,
+    )
 }
 
-/// Whether all results of a shard can be read, and are as many as its summary has counted.
-fn is_whole(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<(), String> {
+/// Counts a shard's results. Fails if one cannot be read, or if the summary counted more.
+fn count_runs(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<u64, String> {
     let lines = results(path, info)?.try_fold(0, |lines, line| line.map(|_| lines + 1))?;
     match summary {
         Some(Summary { runs, .. }) if lines < *runs => Err(format!(
             "{} has the results of {lines} of its {runs} runs: copy it again, or sweep that shard again",
             path.display()
         )),
-        _ => Ok(()),
+        _ => Ok(lines),
     }
 }
 

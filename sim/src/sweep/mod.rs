@@ -53,6 +53,7 @@ pub mod shelf;
 pub mod shrinking;
 pub mod smaller;
 pub mod source;
+mod spent;
 pub mod trials;
 pub mod tryout;
 pub mod worker;
