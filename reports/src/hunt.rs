@@ -129,6 +129,34 @@ impl Count {
         let run = || (record.scenario.clone(), record.seed);
         self.unsound_run.get_or_insert_with(run);
     }
+
+    /// Describes a search that did not detect `bug`: its effort, and how close it came.
+    #[must_use]
+    pub fn describe_miss(&self, bug: &str) -> String {
+        let runs = |number| table::count(number, "run");
+        let progress = match (self.reached, self.triggered) {
+            (0, 0) => "no run reported reaching the injected code".to_owned(),
+            (reached, 0) => format!(
+                "{} reached the injected code, but it had no effect",
+                runs(reached)
+            ),
+            (_, triggered) => format!(
+                "it took effect in {}, but no check caught it",
+                runs(triggered)
+            ),
+        };
+        let lost = match self.lost {
+            0 => String::new(),
+            lost => format!("; {} hung, crashed or ran out of memory", runs(lost)),
+        };
+        format!(
+            "{bug} was not detected in {} ({} of CPU; detection rate below {} % at 95 % \
+             confidence): {progress}{lost}",
+            runs(self.runs),
+            table::duration(self.cpu_seconds),
+            rounded(ci95(0, self.runs).1 * 100.0),
+        )
+    }
 }
 
 impl HuntRow {
@@ -285,5 +313,26 @@ mod tests {
             "{}",
             text(&rows)
         );
+    }
+
+    #[test]
+    fn a_miss_says_how_close_the_search_came() {
+        let miss = |reached, triggered| {
+            let count = Count {
+                runs: 200,
+                reached,
+                triggered,
+                cpu_seconds: 2.0,
+                ..Count::default()
+            };
+            count.describe_miss("a-bug")
+        };
+        assert_eq!(
+            miss(90, 7),
+            "a-bug was not detected in 200 runs (2.00 s of CPU; detection rate below 1.83 % at \
+             95 % confidence): it took effect in 7 runs, but no check caught it"
+        );
+        assert!(miss(90, 0).ends_with("90 runs reached the injected code, but it had no effect"));
+        assert!(miss(0, 0).ends_with("no run reported reaching the injected code"));
     }
 }

@@ -559,3 +559,30 @@ fn a_sweep_whose_checks_have_nothing_to_compare_is_vacuous() {
     );
     assert_eq!(swept("agreement,linearizability").status, Some(0));
 }
+
+#[test]
+fn a_hunt_stops_at_its_cpu_limit_and_reports_a_miss_as_a_result() {
+    let place = folder();
+    // The scenario has no disk errors, so the first bug is never detected.
+    let hunt = run(
+        place.path(),
+        "hunt fsync-error-ignored commit-bound-inclusive --scenario smoke/healthy-3 \
+         --runs 100000000 --cpu-limit 300ms --jobs 2 --format json",
+    );
+    assert_eq!(hunt.status, Some(1), "{}", hunt.said);
+    for part in [
+        "fsync-error-ignored was not detected in ",
+        "commit-bound-inclusive: stopped by --cpu-limit after ",
+        "Missed 1 of 2 bugs",
+    ] {
+        assert!(hunt.said.contains(part), "{}", hunt.said);
+    }
+    assert!(!hunt.said.contains("error:"), "{}", hunt.said);
+    let rows: Vec<serde_json::Value> = serde_json::from_str(&hunt.data).expect("JSON");
+    assert_eq!(rows.len(), 2);
+    for row in rows {
+        let cpu = row["cpu_seconds"].as_f64().expect("a number");
+        assert!((0.3..2.0).contains(&cpu), "{row}");
+        assert_eq!(row["cpu_limit_reached"], true, "{row}");
+    }
+}

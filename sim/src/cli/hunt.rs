@@ -2,19 +2,21 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use clap::Args;
-use synod_reports::certificate;
+use serde::Serialize;
 use synod_reports::hunt::{self, BugCard, HuntRow};
+use synod_reports::{certificate, table};
 
 use crate::check::jury::Jury;
 use crate::choices::Strategy;
-use crate::cli::exit;
-use crate::cli::options::{Format, Global, WorkOptions};
-use crate::cli::terminal::{self, fail, print, warn};
+use crate::cli::options::{Format, Global, WorkOptions, document};
+use crate::cli::terminal::{self, fail, print, say, warn};
+use crate::cli::{exit, units};
 use crate::subject::bug_card::{bugs, unknown};
 use crate::subject::catalog::default_subject;
-use crate::sweep::hunt::{Plan, hunt};
+use crate::sweep::hunt::{Hunted, Plan, hunt_within};
 use crate::sweep::known;
 use crate::sweep::pool::Place;
 use crate::sweep::seeds::Seeds;
@@ -27,6 +29,7 @@ use crate::sweep::shelf;
 Examples:
   synod hunt                                        every bug
   synod hunt accept-below-promise --runs 20000 --up-to 0
+  synod hunt --cpu-limit 1m                         at most a CPU minute of search for each bug
   synod hunt --checks client --format json          by what clients see, contracts and facts off
   synod hunt --only ghost --until-found             what one checker finds alone
   synod hunt --until-found --runs 500               the quickest: stop each bug when it is found
@@ -39,7 +42,7 @@ without the bug. A bug shifts the timing, so what the engine fails by in other s
 too: sweep it first, and name that in `--known`. Intervals are exact \
 (Clopper-Pearson, 95 %). `reached` and `triggered` count runs. Runs that hang, crash or pass their \
 memory are counted apart, as `lost`. `--format jsonl` prints a line for each bug as soon as it is \
-done. Exit 1 when a bug was not found, or a failure was not the bug's.")]
+done. Exit 1 when a bug was not detected, or a failure was not the bug's.")]
 pub struct HuntArgs {
     /// The bugs [default: all]
     #[arg(value_name = "BUG")]
@@ -56,6 +59,10 @@ pub struct HuntArgs {
     /// A bug that was not found gets further batches of as many seeds, up to this many in all
     #[arg(long, env = "SYNOD_UP_TO", value_name = "N", default_value_t = 20_000)]
     up_to: u64,
+    /// Stop searching for a bug once its runs have used this much CPU time, summed over all workers.
+    /// Confirming its detections and --ablate take extra time [default: no limit]
+    #[arg(long, env = "SYNOD_CPU_LIMIT", value_name = "TIME", value_parser = units::duration)]
+    cpu_limit: Option<Duration>,
     /// The seeds; overrides --runs
     #[arg(
         long,
@@ -113,6 +120,17 @@ pub struct HuntArgs {
 /// is measured on others.
 const FIRST_SEED: u64 = 1_000_000;
 
+/// A row of the JSON output.
+#[derive(Serialize)]
+struct JsonRow {
+    #[serde(flatten)]
+    row: HuntRow,
+    /// The CPU time of the search.
+    cpu_seconds: f64,
+    /// Whether `--cpu-limit` ended the search early.
+    cpu_limit_reached: bool,
+}
+
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
@@ -155,6 +173,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
     }
     let halt = terminal::interrupts();
     let (mut rows, mut unsound, mut broken) = (Vec::new(), Vec::new(), None);
+    let (mut json_rows, mut notes) = (Vec::new(), Vec::new());
     for card in &cards {
         let plan = Plan {
             settings: Settings {
@@ -176,7 +195,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
             let source = shelf::open(settings)?;
             arguments.work.place(Box::leak(source))
         };
-        let counted = hunt(&plan, &halt, &mut open, &mut |count| {
+        let counted = hunt_within(&plan, arguments.cpu_limit, &halt, &mut open, &mut |count| {
             bar.set_position(count.runs);
             if count.runs == 1 || count.runs.is_multiple_of(50) {
                 bar.set_message(format!("{}: found {} times", card.name, count.detections));
@@ -184,16 +203,26 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         });
         bar.finish_and_clear();
         match counted {
-            Ok(count) => {
+            Ok(hunted) => {
+                notes.extend(note(&card.name, &hunted).filter(|_| !halt.load(Ordering::Relaxed)));
+                let Hunted {
+                    count,
+                    cpu_limit_reached,
+                } = hunted;
                 tracing::info!("{}: {} of {} runs", card.name, count.detections, count.runs);
                 if let Some((scenario, seed)) = &count.unsound_run {
                     unsound.push(format!("{} in {scenario} seed {seed}", card.name));
                 }
-                let row = HuntRow::new(card, count);
+                let json = JsonRow {
+                    cpu_seconds: count.cpu_seconds,
+                    cpu_limit_reached,
+                    row: HuntRow::new(card, count),
+                };
                 if arguments.format == Format::Jsonl {
-                    print(&(serde_json::to_string(&row).expect("plain data") + "\n"));
+                    print(&document(&json, Format::Jsonl));
                 }
-                rows.push(row);
+                rows.push(json.row.clone());
+                json_rows.push(json);
             }
             Err(reason) => {
                 broken = Some(reason);
@@ -217,17 +246,14 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
                 print(&format!("\n{}", certificate::text(&rows)));
             }
         }
-        Format::Json => print(&(serde_json::to_string_pretty(&rows).expect("plain data") + "\n")),
+        Format::Json => print(&document(&json_rows, Format::Json)),
         Format::Jsonl => {}
     }
+    notes.iter().for_each(|note| say(note));
     if let Some(broken) = broken {
         return fail(exit::HARNESS, &broken.0);
     }
-    let hidden: Vec<&str> = rows
-        .iter()
-        .filter(|row| row.detections == 0)
-        .map(|row| row.bug.as_str())
-        .collect();
+    let missed = rows.iter().filter(|row| row.detections == 0).count();
     if halt.load(Ordering::Relaxed) {
         exit::INTERRUPTED
     } else if !unsound.is_empty() {
@@ -237,10 +263,33 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
             unsound.join(", ")
         );
         fail(exit::FAILED, &message)
-    } else if hidden.is_empty() {
+    } else if missed == 0 {
         exit::PASSED
     } else {
-        fail(exit::FAILED, &format!("not found: {}", hidden.join(", ")))
+        say(&format!(
+            "Missed {missed} of {}. To search further, raise --up-to or --cpu-limit, or name a \
+             scenario with --scenario.",
+            table::count(rows.len() as u64, "bug")
+        ));
+        exit::FAILED
+    }
+}
+
+/// What the table does not say about a bug: why it was missed, or that its search was cut short.
+fn note(bug: &str, hunted: &Hunted) -> Option<String> {
+    let Hunted {
+        count,
+        cpu_limit_reached,
+    } = hunted;
+    let runs = table::count(count.runs, "run");
+    match (count.detections, cpu_limit_reached) {
+        (0, false) => Some(count.describe_miss(bug)),
+        (0, true) => Some(format!(
+            "{}; stopped by --cpu-limit",
+            count.describe_miss(bug)
+        )),
+        (_, true) => Some(format!("{bug}: stopped by --cpu-limit after {runs}")),
+        (_, false) => None,
     }
 }
 

@@ -12,6 +12,7 @@ use synod_reports::record::Verdict;
 
 use crate::check::jury::Jury;
 use crate::sweep::ablation::ablate;
+use crate::sweep::cost::cpu_of_all;
 use crate::sweep::endings::HARNESS;
 use crate::sweep::pool::{Broken, Place};
 use crate::sweep::seeds::Seeds;
@@ -56,6 +57,32 @@ pub fn hunt<'a>(
     place: &mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
     progress: &mut dyn FnMut(&Count),
 ) -> Result<Count, Broken> {
+    hunt_within(plan, None, halt, place, progress).map(|hunted| hunted.count)
+}
+
+/// The result of [`hunt_within`].
+pub(crate) struct Hunted {
+    pub count: Count,
+    /// Whether the CPU limit ended the search before the plan did.
+    pub cpu_limit_reached: bool,
+}
+
+/// Like [`hunt`], but stops searching once the runs have used `cpu_limit`. Detections made until
+/// then are still confirmed, and ablated if the plan asks for it.
+pub(crate) fn hunt_within<'a>(
+    plan: &Plan,
+    cpu_limit: Option<Duration>,
+    halt: &AtomicBool,
+    place: &mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
+    progress: &mut dyn FnMut(&Count),
+) -> Result<Hunted, Broken> {
+    let cpu_before = cpu_of_all().unwrap_or_default();
+    // A run that hangs or crashes reports no CPU time; the system counts that of its dead worker.
+    let is_spent = |count: &Count, limit: Duration| {
+        let by_system = cpu_of_all().unwrap_or_default().saturating_sub(cpu_before);
+        count.cpu_seconds >= limit.as_secs_f64() || count.lost > 0 && by_system >= limit
+    };
+    let mut out_of_cpu = false;
     let mut trials = Trials {
         jobs: plan.jobs,
         hang_after: plan.hang_after,
@@ -71,7 +98,7 @@ pub fn hunt<'a>(
     let end = u64::MAX;
     let all = seeds_of(&plan.scenarios, Seeds { end, ..plan.seeds });
     let mut most = batch;
-    loop {
+    let cpu_limit_reached = loop {
         let before = count.runs;
         let [done, left] =
             [count.runs, most - count.runs].map(|runs| usize::try_from(runs).unwrap_or(usize::MAX));
@@ -83,7 +110,8 @@ pub fn hunt<'a>(
                 new.push(Detection { target, line });
             }
             progress(&count);
-            if found_now && plan.until_found {
+            out_of_cpu = cpu_limit.is_some_and(|limit| is_spent(&count, limit));
+            if out_of_cpu || found_now && plan.until_found {
                 return ControlFlow::Break(());
             }
             ControlFlow::Continue(())
@@ -93,16 +121,19 @@ pub fn hunt<'a>(
         // Seeds have an end.
         let is_over = count.runs == before;
         if enough || is_over || halt.load(std::sync::atomic::Ordering::Relaxed) {
-            break;
+            break false;
         }
         if count.runs >= most {
             let limit = plan.up_to.saturating_mul(each);
             if most >= limit {
-                break;
+                break false;
             }
             most = most.saturating_add(batch).min(limit);
         }
-    }
+        if out_of_cpu {
+            break true;
+        }
+    };
     if let Some(first) = found.first() {
         let record = &first.line.record;
         count.first_check.clone_from(&record.check);
@@ -119,7 +150,10 @@ pub fn hunt<'a>(
         let whole = !halt.load(std::sync::atomic::Ordering::Relaxed);
         count.ablation = whole.then_some(ablation);
     }
-    Ok(count)
+    Ok(Hunted {
+        count,
+        cpu_limit_reached,
+    })
 }
 
 fn seeds_of(scenarios: &[String], seeds: Seeds) -> impl Iterator<Item = Target> + Clone + Send {
