@@ -43,16 +43,40 @@ impl Again {
     }
 }
 
+/// The part of a sweep that a summary covers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Part<'a> {
+    /// The whole sweep.
+    Whole,
+    /// Shard K of N. Names end with `(shard K/N)`, since CI systems that read the files of all
+    /// shards keep only one case of each name.
+    Shard(u64, u64),
+    /// A merge that lacks these shards, given as `K/N`. Each becomes a case with an error.
+    Without(&'a [String]),
+}
+
 /// The summary as a `junit.xml`.
 #[must_use]
 pub fn summary(summary: &Summary, again: &Again) -> String {
+    summary_of(summary, again, Part::Whole)
+}
+
+/// The summary of part of a sweep as a `junit.xml`.
+#[must_use]
+pub fn summary_of(summary: &Summary, again: &Again, part: Part<'_>) -> String {
+    let (suffix, missing) = match part {
+        Part::Whole => (String::new(), &[][..]),
+        Part::Shard(index, of) => (format!(" (shard {index}/{of})"), &[][..]),
+        Part::Without(missing) => (String::new(), missing),
+    };
     let mut cases = String::new();
-    let (mut failed, mut errors) = (summary.vacuous.len(), 0);
+    let (mut failed, mut errors) = (summary.vacuous.len(), missing.len());
     for (name, totals) in &summary.scenarios {
         let seconds = summary.cpu_seconds_by_scenario.get(name);
         let _ = write!(
             cases,
-            r#"    <testcase classname="synod" name="{}" time="{:.3}""#,
+            r#"    <testcase classname="synod" name="{}{suffix}" time="{:.3}""#,
             escape(name),
             seconds.copied().unwrap_or_default(),
         );
@@ -76,7 +100,7 @@ pub fn summary(summary: &Summary, again: &Again) -> String {
     for found in &summary.vacuous {
         let _ = writeln!(
             cases,
-            r#"    <testcase classname="synod.vacuity" name="{} {}{}" time="0.000"><failure type="vacuous" message="{}"/></testcase>"#,
+            r#"    <testcase classname="synod.vacuity" name="{} {}{}{suffix}" time="0.000"><failure type="vacuous" message="{}"/></testcase>"#,
             escape(&found.what),
             escape(&found.name),
             escape(
@@ -88,14 +112,21 @@ pub fn summary(summary: &Summary, again: &Again) -> String {
             escape(&vacuity(found))
         );
     }
-    let tests = summary.scenarios.len() + summary.vacuous.len();
+    for shard in missing {
+        let _ = writeln!(
+            cases,
+            r#"    <testcase classname="synod.merge" name="shard {}" time="0.000"><error type="missing-shard" message="the results of this shard are missing"/></testcase>"#,
+            escape(shard)
+        );
+    }
+    let tests = summary.scenarios.len() + summary.vacuous.len() + missing.len();
     let totals = format!(
         r#"tests="{tests}" failures="{failed}" errors="{errors}" time="{:.3}""#,
         summary.cpu_seconds_by_scenario.values().sum::<f64>()
     );
     format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"synod\" {totals}>\n  \
-         <testsuite name=\"synod\" {totals}>\n{cases}  </testsuite>\n</testsuites>\n"
+         <testsuite name=\"synod{suffix}\" {totals}>\n{cases}  </testsuite>\n</testsuites>\n"
     )
 }
 

@@ -395,3 +395,61 @@ fn user_text_issues_no_workflow_command() {
         );
     }
 }
+
+#[test]
+fn merge_reports_what_the_readable_shards_found() {
+    let place = folder();
+    let at = place.path();
+    let read = |file: &str| std::fs::read_to_string(at.join(file)).expect("it was written");
+    std::fs::write(at.join("bad.toml"), HOSTILE).expect("writes");
+    std::fs::create_dir(at.join("lost+found")).expect("writes");
+    for (name, scenario) in [("bad", "bad.toml"), ("good", "smoke/healthy-3")] {
+        for shard in 1..=2 {
+            let options = format!("--seeds 0..4 --shrink 0 --shard {shard}/2 --out {name}{shard}");
+            run(at, &format!("sweep {scenario} {options}"));
+            let junit = read(&format!("{name}{shard}/junit.xml"));
+            assert!(
+                junit.contains(&format!(" (shard {shard}/2)\" time=")),
+                "{junit}"
+            );
+        }
+    }
+    let merge = |paths: &str, status, parts: &[&str]| {
+        std::fs::write(at.join("step.md"), "").expect("writes");
+        let words = format!("merge {paths} -o whole");
+        let github = [
+            ("GITHUB_ACTIONS", "true"),
+            ("GITHUB_STEP_SUMMARY", "step.md"),
+        ];
+        let merged = run_with(at, &words.split(' ').collect::<Vec<_>>(), &github);
+        assert_eq!(merged.status, Some(status), "{paths}: {}", merged.said);
+        for part in parts {
+            assert!(merged.said.contains(part), "{paths}: {}", merged.said);
+        }
+        assert_eq!(read("step.md"), read("whole/summary.md"));
+    };
+    merge(
+        "good1 lost+found good2 bad.toml",
+        0,
+        &["skipped lost+found", "skipped bad.toml"],
+    );
+    assert!(!read("whole/junit.xml").contains("shard"));
+    merge("good2", 2, &["shards are missing: 1/2"]);
+    assert!(read("whole/junit.xml").contains("errors=\"1\""));
+    assert!(read("step.md").contains("shards are missing: 1/2"));
+    let completed = run(at, "sweep --resume whole");
+    assert!(completed.data.contains("4 pass"), "{}", completed.data);
+    std::fs::write(at.join("bad2/results.jsonl"), "").expect("writes");
+    merge(
+        "bad1 bad2",
+        1,
+        &["skipped bad2", "shards are missing: 2/2", "Reproduce with"],
+    );
+    assert!(run(at, "triage whole").data.contains("synod-fingerprint: "));
+    refused(&run(at, "merge lost+found -o whole"), 2, &["run.json"]);
+    refused(
+        &run(at, "merge bad1 good2 -o whole"),
+        2,
+        &["not of the same sweep"],
+    );
+}

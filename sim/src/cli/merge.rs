@@ -3,13 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use synod_reports::junit::Part;
 
 use crate::cli::exit;
 use crate::cli::options::{Format, Global};
-use crate::cli::summary::{again, print_summary, say_how_to_repeat, write_junit};
-use crate::cli::terminal::{fail, print};
+use crate::cli::summary::{
+    again, check_step_summary, print_summary, report_to_github, say_how_to_repeat, write_junit_of,
+};
+use crate::cli::terminal::{fail, print, warn};
 use crate::sweep::folder::JUNIT;
-use crate::sweep::merge::{Error, merge};
+use crate::sweep::merge::{Error, ShardSet};
 
 /// Arguments of `merge`.
 #[derive(Args, Clone, Debug)]
@@ -18,7 +21,11 @@ Example:
   synod sweep --shard 1/2 --out one; synod sweep --shard 2/2 --out two
   synod merge one two -o both
 
-The result is byte for byte that of the unsharded sweep, times and memory aside.")]
+The result is byte for byte that of the unsharded sweep, times and memory aside.
+
+A path that is no readable result folder, such as lost+found, is skipped with a warning. If a shard is \
+missing, the others are still merged and the result is marked as interrupted: the exit status is 1 if \
+they hold a failure, and otherwise 2.")]
 pub struct MergeArgs {
     /// The folders of all shards of one sweep
     #[arg(required = true, value_name = "DIR")]
@@ -34,20 +41,40 @@ pub struct MergeArgs {
 /// Runs the command.
 #[must_use]
 pub fn run(arguments: &MergeArgs, global: &Global) -> u8 {
-    match merge(&arguments.shards, &arguments.out) {
-        Ok((info, summary)) => {
-            match arguments.format {
-                Format::Human => print_summary(&summary, &info.title(), global),
-                Format::Json | Format::Jsonl => print(&summary.to_json()),
-            }
-            say_how_to_repeat(&summary.failures, &[], &info, &arguments.out);
-            let (junit, again) = (arguments.out.join(JUNIT), again(&info, &arguments.out));
-            match write_junit(&junit, &summary, &again) {
-                Ok(()) => exit::of_summary(&summary),
-                Err(message) => fail(exit::HARNESS, &message),
-            }
-        }
-        Err(Error::Input(message)) => fail(exit::USAGE, &message),
-        Err(Error::Output(message)) => fail(exit::HARNESS, &message),
+    let shards = match ShardSet::read(&arguments.shards) {
+        Ok(shards) => shards,
+        Err(message) => return fail(exit::USAGE, &message),
+    };
+    for reason in &shards.skipped {
+        warn(&format!("skipped {reason}"));
     }
+    let checked = check_step_summary(&mut shards.output_guard()).map_err(Error::Input);
+    let (info, summary) = match checked.and_then(|()| shards.merge_into(&arguments.out)) {
+        Ok(merged) => merged,
+        Err(Error::Input(message)) => return fail(exit::USAGE, &message),
+        Err(Error::Output(message)) => return fail(exit::HARNESS, &message),
+    };
+    let title = shards.title();
+    match arguments.format {
+        Format::Human => print_summary(&summary, &title, global),
+        Format::Json | Format::Jsonl => print(&summary.to_json()),
+    }
+    say_how_to_repeat(&summary.failures, &[], &info, &arguments.out);
+    let mut status = exit::of_summary(&summary);
+    if let Some(message) = shards.missing_message() {
+        let incomplete = fail(exit::USAGE, &format!("{message}; the result is incomplete"));
+        // Only failures outrank "interrupted".
+        if status == exit::INTERRUPTED {
+            status = incomplete;
+        }
+    }
+    let (junit, again) = (arguments.out.join(JUNIT), again(&info, &arguments.out));
+    let written = [
+        write_junit_of(&junit, &summary, &again, Part::Without(&shards.missing)),
+        report_to_github(&summary, &title, |name| std::env::var(name).ok()),
+    ];
+    for message in written.into_iter().filter_map(Result::err) {
+        status = fail(exit::HARNESS, &message);
+    }
+    status
 }

@@ -6,7 +6,7 @@ use std::iter::repeat;
 use std::path::Path;
 
 use anstyle::{AnsiColor, Style};
-use synod_reports::junit::{self, Again};
+use synod_reports::junit::{self, Again, Part};
 use synod_reports::record::Verdict;
 use synod_reports::summary::{Ending, Failure, Summary};
 use synod_reports::table::count;
@@ -68,7 +68,17 @@ pub fn again(info: &RunInfo, path: &Path) -> Again {
 /// # Errors
 /// When it cannot be written, in words.
 pub fn write_junit(file: &Path, summary: &Summary, again: &Again) -> Result<(), String> {
-    let written = put(file, junit::summary(summary, again));
+    write_junit_of(file, summary, again, Part::Whole)
+}
+
+/// Like [`write_junit`], for a summary that may cover only part of a sweep.
+pub(super) fn write_junit_of(
+    file: &Path,
+    summary: &Summary,
+    again: &Again,
+    part: Part<'_>,
+) -> Result<(), String> {
+    let written = put(file, junit::summary_of(summary, again, part));
     written.map_err(|error| format!("{}: {error}", file.display()))
 }
 
@@ -149,6 +159,15 @@ pub fn tell_github(
     info: &RunInfo,
     variable: impl Fn(&str) -> Option<String>,
 ) -> Result<(), String> {
+    report_to_github(summary, &info.title(), variable)
+}
+
+/// Like [`tell_github`], with the title given.
+pub(super) fn report_to_github(
+    summary: &Summary,
+    title: &str,
+    variable: impl Fn(&str) -> Option<String>,
+) -> Result<(), String> {
     if variable("GITHUB_ACTIONS").as_deref() != Some("true") {
         return Ok(());
     }
@@ -167,7 +186,7 @@ pub fn tell_github(
         .append(true)
         .open(&page)
         .and_then(|mut file| {
-            let text = markdown::summary(summary, &info.title());
+            let text = markdown::summary(summary, title);
             file.write_all(github::step_summary(&text, file.metadata()?.len()).as_bytes())
         })
         .map_err(|error| format!("{page}: {error}"))

@@ -10,6 +10,7 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use indicatif::ProgressBar;
+use synod_reports::junit::Part;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Failure, Summary};
 
@@ -17,7 +18,7 @@ use crate::build;
 use crate::cli::options::{Format, Global, RunOptions, WorkOptions};
 use crate::cli::profile::Profile;
 use crate::cli::summary::{
-    again, check_step_summary, print_summary, say_how_to_repeat, tell_github, write_junit,
+    again, check_step_summary, print_summary, say_how_to_repeat, tell_github, write_junit_of,
 };
 use crate::cli::terminal::{self, fail, invocation, print, quoted, say, warn};
 use crate::cli::track::TrackOptions;
@@ -393,8 +394,11 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
     } = coordinator::sweep(&info, conduct, &mut place, Some(&mut folder), &mut audience);
     let written = unwritten.is_none();
     let own = written.then(|| path.join(JUNIT));
+    let part = info
+        .shard
+        .map_or(Part::Whole, |it| Part::Shard(it.index, it.of));
     for file in own.iter().chain(&arguments.junit) {
-        broken.extend(write_junit(file, &summary, &again).err());
+        broken.extend(write_junit_of(file, &summary, &again, part).err());
     }
     let shrunk = if written && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) {
         let failures = &summary.failures;

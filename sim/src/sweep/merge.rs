@@ -1,5 +1,8 @@
 //! Joins the folders of all shards of a sweep into the folder that the unsharded sweep would have
 //! written.
+//!
+//! [`merge`] requires every shard. The command also merges an incomplete set, so that one lost
+//! shard does not hide the failures of the others.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -34,31 +37,100 @@ pub enum Error {
 /// # Errors
 /// When they are not all the shards of one sweep, or something cannot be read or written.
 pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error> {
-    let infos: Vec<RunInfo> = shards
-        .iter()
-        .map(|path| read_info(path))
-        .collect::<Result<_, _>>()
-        .map_err(Error::Input)?;
-    let whole = fit(shards, &infos).map_err(Error::Input)?;
-    let inputs = shards.iter().flat_map(|path| folder::files(path));
-    folder::check_output(&mut OutputGuard::new(inputs), "--out", out).map_err(Error::Input)?;
-    let (mut spent, mut runs) = (Spent::default(), 0);
-    let mut interrupted = false;
-    for (path, info) in shards.iter().zip(&infos) {
-        let summary = read_summary(path).map_err(Error::Input)?;
-        runs += count_runs(path, info, summary.as_ref()).map_err(Error::Input)?;
-        // A shard without a summary came to a sudden end.
-        interrupted |= summary.as_ref().is_none_or(|summary| summary.interrupted);
-        spent.add_shard(&folder::read_spent(path).map_err(Error::Input)?);
+    let shards = ShardSet::read(shards).map_err(Error::Input)?;
+    if let Some(problem) = shards.skipped.first().cloned().or(shards.missing_message()) {
+        return Err(Error::Input(problem));
     }
-    write(
-        shards,
-        &infos,
-        out,
-        whole,
-        spent.extended_to(runs),
-        interrupted,
-    )
+    shards.merge_into(out)
+}
+
+/// The most missing shards that are named.
+const MISSING_MAX: usize = 256;
+
+/// The result folder of one shard.
+struct ShardFolder {
+    path: PathBuf,
+    info: RunInfo,
+    runs: u64,
+    spent: Spent,
+    interrupted: bool,
+}
+
+impl ShardFolder {
+    fn read(path: &Path) -> Result<Self, String> {
+        let info = read_info(path)?;
+        let summary = read_summary(path)?;
+        Ok(Self {
+            path: path.to_owned(),
+            runs: count_runs(path, &info, summary.as_ref())?,
+            spent: folder::read_spent(path)?,
+            // A shard without a summary was killed.
+            interrupted: summary.is_none_or(|summary| summary.interrupted),
+            info,
+        })
+    }
+}
+
+/// The readable shards of one sweep, which need not be all of them.
+pub(crate) struct ShardSet {
+    /// Every path that was given, including those that were skipped.
+    given: Vec<PathBuf>,
+    shards: Vec<ShardFolder>,
+    whole: RunInfo,
+    /// For each path that is damaged or is no result folder, why it was skipped.
+    pub skipped: Vec<String>,
+    /// The first [`MISSING_MAX`] shards without readable results, as `K/N`.
+    pub missing: Vec<String>,
+}
+
+impl ShardSet {
+    /// Reads the folders. Fails if none can be read, or if they belong to different sweeps.
+    pub fn read(paths: &[PathBuf]) -> Result<Self, String> {
+        let (mut shards, mut skipped) = (Vec::new(), Vec::new());
+        for path in paths {
+            match ShardFolder::read(path) {
+                Ok(shard) => shards.push(shard),
+                Err(reason) => skipped.push(reason),
+            }
+        }
+        if shards.is_empty() && !skipped.is_empty() {
+            return Err(skipped.join("\n"));
+        }
+        Ok(Self {
+            given: paths.to_vec(),
+            whole: fit(&shards)?,
+            missing: missing(&shards)?,
+            shards,
+            skipped,
+        })
+    }
+
+    /// Names the missing shards, if there are any.
+    pub fn missing_message(&self) -> Option<String> {
+        let names = self.missing.join(", ");
+        (!names.is_empty()).then(|| format!("shards are missing: {names}"))
+    }
+
+    /// What was swept, and which shards the totals lack.
+    pub fn title(&self) -> String {
+        let missing = self.missing_message().map(|it| format!(" ({it})"));
+        self.whole.title() + &missing.unwrap_or_default()
+    }
+
+    /// Returns a guard that protects the files of all given folders.
+    pub fn output_guard(&self) -> OutputGuard {
+        OutputGuard::new(self.given.iter().flat_map(|path| folder::files(path)))
+    }
+
+    /// Writes the merged folder. Without all shards it is marked as interrupted.
+    pub fn merge_into(&self, out: &Path) -> Result<(RunInfo, Summary), Error> {
+        folder::check_output(&mut self.output_guard(), "--out", out).map_err(Error::Input)?;
+        let mut spent = Spent::default();
+        self.shards.iter().for_each(|it| spent.add_shard(&it.spent));
+        let cost = spent.extended_to(self.shards.iter().map(|it| it.runs).sum());
+        let interrupted = !self.missing.is_empty() || self.shards.iter().any(|it| it.interrupted);
+        write(self, out, cost, interrupted)
+    }
 }
 
 /// Counts a shard's results. Fails if one cannot be read, or if the summary counted more.
@@ -73,22 +145,22 @@ fn count_runs(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<
     }
 }
 
-/// The sweep that these are all the shards of.
-fn fit(shards: &[PathBuf], infos: &[RunInfo]) -> Result<RunInfo, String> {
-    let [first, ..] = infos else {
+/// The sweep that these are shards of.
+fn fit(shards: &[ShardFolder]) -> Result<RunInfo, String> {
+    let [first, ..] = shards else {
         return Err("there is nothing to merge".to_owned());
     };
     let whole = RunInfo {
         shard: None,
-        ..first.clone()
+        ..first.info.clone()
     };
-    for (path, info) in shards.iter().zip(infos) {
+    for ShardFolder { path, info, .. } in shards {
         if info.build != whole.build {
             return Err(format!(
                 "{} is of build {}, {} of {}: digests of different builds cannot be joined",
                 path.display(),
                 info.build,
-                shards[0].display(),
+                first.path.display(),
                 whole.build
             ));
         }
@@ -99,7 +171,7 @@ fn fit(shards: &[PathBuf], infos: &[RunInfo]) -> Result<RunInfo, String> {
         if let Some((name, _)) = edited {
             return Err(format!(
                 "the scenario {name} of {} is not that of {}: it was edited between them",
-                shards[0].display(),
+                first.path.display(),
                 path.display()
             ));
         }
@@ -112,40 +184,43 @@ fn fit(shards: &[PathBuf], infos: &[RunInfo]) -> Result<RunInfo, String> {
         {
             return Err(format!(
                 "{} and {} are not of the same sweep: their run.json differ in more than the shard",
-                shards[0].display(),
+                first.path.display(),
                 path.display()
             ));
         }
     }
-    let of = first.shard.map_or(1, |shard| shard.of);
-    let mut seen: Vec<u64> = infos
-        .iter()
-        .map(|info| {
-            info.shard
-                .map_or(1, |shard| if shard.of == of { shard.index } else { 0 })
-        })
-        .collect();
-    seen.sort_unstable();
-    if seen == (1..=of).collect::<Vec<_>>() {
-        return Ok(whole);
+    Ok(whole)
+}
+
+/// The shards that are not among these. Fails if two of them would hold the same runs.
+fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, String> {
+    let part = |it: &ShardFolder| it.info.shard.map_or((1, 1), |it| (it.index, it.of));
+    let of = shards.first().map_or(1, |first| part(first).1);
+    let mut seen = BTreeMap::new();
+    for shard in shards {
+        let ((index, own), path) = (part(shard), shard.path.display());
+        if own != of {
+            let first = shards[0].path.display();
+            return Err(format!(
+                "{first} is one of {of} shards, but {path} is one of {own}"
+            ));
+        }
+        if let Some(other) = seen.insert(index, shard.path.display()) {
+            return Err(format!(
+                "shard {index}/{of} is given twice: {other} and {path}"
+            ));
+        }
     }
-    let missing: Vec<String> = (1..=of)
-        .filter(|index| !seen.contains(index))
+    let missing = (1..=of).filter(|index| !seen.contains_key(index));
+    Ok(missing
+        .take(MISSING_MAX)
         .map(|index| format!("{index}/{of}"))
-        .collect();
-    if missing.is_empty() {
-        Err("a shard is given twice, or shards of different partitions are mixed".to_owned())
-    } else {
-        Err(format!("shards are missing: {}", missing.join(", ")))
-    }
+        .collect())
 }
 
 /// The lines of all shards in the order of the whole sweep.
-fn lines<'a>(
-    shards: &[PathBuf],
-    infos: &'a [RunInfo],
-) -> Result<impl Iterator<Item = Placed> + use<'a>, String> {
-    let all = shards.iter().zip(infos).map(|(path, info)| {
+fn lines(shards: &[ShardFolder]) -> Result<impl Iterator<Item = Placed>, String> {
+    let all = shards.iter().map(|ShardFolder { path, info, .. }| {
         let (roster, lines) = (Roster::of(info), results(path, info)?);
         let numbered = move |(place, line)| (roster.number(place), line);
         Ok(lines.map(move |line| line.map(numbered)))
@@ -154,13 +229,12 @@ fn lines<'a>(
 }
 
 fn write(
-    shards: &[PathBuf],
-    infos: &[RunInfo],
+    set: &ShardSet,
     out: &Path,
-    whole: RunInfo,
     cost: Cost,
     interrupted: bool,
 ) -> Result<(RunInfo, Summary), Error> {
+    let (shards, whole) = (&set.shards, set.whole.clone());
     let failed = |error: std::io::Error| {
         let message = format!("{}: {error}", out.display());
         if is_refused(&error) {
@@ -169,16 +243,16 @@ fn write(
             Error::Output(message)
         }
     };
-    let lines = lines(shards, infos).map_err(Error::Input)?;
+    let lines = lines(shards).map_err(Error::Input)?;
     let mut folder = Folder::create(out, &whole).map_err(failed)?;
     let mut tally = Tally::knowing(&whole.known);
     let mut first_shards = BTreeMap::new();
     for line in lines {
         let (number, line) = line.map_err(Error::Input)?;
         if tally.add(&line) {
-            let takes = |info: &RunInfo| info.shard.is_none_or(|shard| shard.takes(number));
+            let takes = |it: &ShardFolder| it.info.shard.is_none_or(|shard| shard.takes(number));
             let (check, message) = said(&line.record);
-            let shard = infos.iter().position(takes);
+            let shard = shards.iter().position(takes);
             first_shards.extend(shard.map(|shard| (fingerprint(check, message), shard)));
         }
         folder.add(&line).map_err(failed)?;
@@ -191,14 +265,14 @@ fn write(
         let Some(&shard) = first_shards.get(&failure.fingerprint) else {
             continue;
         };
-        let kept = of_failure(&shards[shard], &failure.fingerprint);
+        let kept = of_failure(&shards[shard].path, &failure.fingerprint);
         if kept.join(REPRO).is_file() {
             copy_folder(&kept, &folder.of_failure(&failure.fingerprint)).map_err(failed)?;
             failure.repro = Some(repro_path(&failure.fingerprint));
         }
     }
     keep_first(&whole, &summary.failures, &folder).map_err(failed)?;
-    folder.finish(&summary, &whole.title()).map_err(failed)?;
+    folder.finish(&summary, &set.title()).map_err(failed)?;
     Ok((whole, summary))
 }
 
@@ -381,7 +455,7 @@ mod tests {
         run(&at("one"), Some(Shard { index: 1, of: 3 }));
         run(&at("two"), Some(Shard { index: 2, of: 3 }));
         assert!(refused(&["one", "two"]).contains("missing: 3/3"));
-        assert!(refused(&["one", "one", "two"]).contains("missing: 3/3"));
+        assert!(refused(&["one", "one", "two"]).contains("1/3 is given twice"));
         assert!(refused(&["nowhere"]).contains("run.json"));
         run(&at("three"), Some(Shard { index: 3, of: 3 }));
         fs::create_dir(at("out")).expect("writes");
