@@ -13,6 +13,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+#[path = "src/cli/built_from.rs"]
+mod built_from;
+
 fn main() {
     let crate_dir = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let root = crate_dir.parent().unwrap_or(&crate_dir);
@@ -41,6 +44,10 @@ fn main() {
         hash.field(name.as_bytes());
         hash.field(&fs::read(file).unwrap_or_default());
     }
+    println!(
+        "cargo:rustc-env=SYNOD_BUILT_FROM={}",
+        built_from::built_from(&crate_dir)
+    );
     println!("cargo:rustc-env=SYNOD_BUILD={:016x}", hash.0);
     println!(
         "cargo:rustc-env=SYNOD_COMMIT={}",

@@ -15,6 +15,8 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 pub mod bench;
 pub mod bugs;
+#[cfg(test)]
+mod built_from;
 pub mod card;
 pub mod check_history;
 pub mod crash_points;

@@ -1,13 +1,15 @@
 //! `synod new-harness`: a package outside of this one that puts an engine of one's own under test.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
 
+use crate::build;
 use crate::cli::exit;
 use crate::cli::terminal::{fail, print, quoted, say};
 use crate::subject::catalog;
+use crate::sweep::outputs::resolve;
 
 /// Arguments of `new-harness`.
 #[derive(Args, Clone, Debug)]
@@ -24,7 +26,8 @@ pub struct NewHarnessArgs {
     /// The folder to make; it must not be there [default: ./NAME]
     #[arg(short, long, value_name = "DIR")]
     output: Option<PathBuf>,
-    /// The folder of Synod's package synod-sim [default: the one that this program was built from]
+    /// Depend on this checkout of Synod, or its package synod-sim [default: the git revision, version or
+    /// checkout that this program was built from]
     #[arg(long, env = "SYNOD_SOURCES", value_name = "DIR")]
     sources: Option<PathBuf>,
 }
@@ -65,7 +68,10 @@ const FILES: [(&str, &str); 8] = [
 pub fn run(arguments: &NewHarnessArgs) -> u8 {
     match make(arguments) {
         Err(message) => fail(exit::USAGE, &message),
-        Ok(folder) => {
+        Ok((folder, dependency)) => {
+            if matches!(dependency, Dependency::Path(_)) {
+                say(&format!("note: {}", portability_hint().join("\n      ")));
+            }
             let shown = folder.display().to_string();
             say(&format!(
                 "Try it with: cd {} && cargo run --release -- sweep",
@@ -77,7 +83,96 @@ pub fn run(arguments: &NewHarnessArgs) -> u8 {
     }
 }
 
-fn make(arguments: &NewHarnessArgs) -> Result<PathBuf, String> {
+/// Where a new package gets `synod-sim` from.
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Dependency {
+    /// The registry, at this program's version.
+    Version,
+    Git {
+        url: String,
+        revision: String,
+    },
+    /// A checkout, relative to the new package.
+    Path(PathBuf),
+}
+
+impl Dependency {
+    /// Chooses the source for a package in `folder`. `built_from` is what `build.rs` detected.
+    fn choose(sources: Option<&Path>, built_from: &str, folder: &Path) -> Result<Self, String> {
+        let words: Vec<&str> = built_from.splitn(3, ' ').collect();
+        let sources = match (sources, &words[..]) {
+            (Some(sources), _) => sources,
+            (None, ["package"]) => return Ok(Self::Version),
+            (None, ["git", revision, url]) => {
+                let (url, revision) = ((*url).to_owned(), (*revision).to_owned());
+                return Ok(Self::Git { url, revision });
+            }
+            (None, ["git"]) => {
+                return Err(
+                    "cargo did not record the git URL that this program was installed \
+                            from: clone Synod and name the clone with --sources"
+                        .to_owned(),
+                );
+            }
+            (None, _) => Path::new(env!("CARGO_MANIFEST_DIR")),
+        };
+        let is_package = |folder: &PathBuf| {
+            let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
+            manifest.contains("name = \"synod-sim\"")
+        };
+        let package = [sources.to_owned(), sources.join("sim")]
+            .into_iter()
+            .find(is_package);
+        let package = package.ok_or_else(|| {
+            let sources = sources.display();
+            format!("the package synod-sim is not in {sources}: name a checkout with --sources")
+        })?;
+        Ok(Self::Path(relative(&resolve(folder), &resolve(&package))))
+    }
+
+    /// The value of `synod-sim` in `Cargo.toml`.
+    fn to_toml(&self) -> String {
+        let string = |text: &str| toml::Value::from(text).to_string();
+        match self {
+            Self::Version => string(build::VERSION),
+            Self::Git { url, revision } => {
+                format!("{{ git = {}, rev = {} }}", string(url), string(revision))
+            }
+            Self::Path(path) => {
+                let path = path
+                    .to_string_lossy()
+                    .replace(std::path::MAIN_SEPARATOR, "/");
+                let hint = portability_hint().join("\n# ");
+                format!("{{ path = {} }}\n# Note: {hint}", string(&path))
+            }
+        }
+    }
+}
+
+fn portability_hint() -> [String; 2] {
+    let revision = if build::COMMIT == "unknown" {
+        "COMMIT"
+    } else {
+        build::COMMIT
+    };
+    [
+        "synod-sim is a relative path to a local checkout. To build without that checkout, as in CI,".to_owned(),
+        format!("change it in Cargo.toml to {{ git = \"URL\", rev = \"{revision}\" }}, with your clone's URL."),
+    ]
+}
+
+/// The path from the folder `from` to `to`, both resolved. Across Windows drives it is `to`.
+fn relative(from: &Path, to: &Path) -> PathBuf {
+    let pairs = from.components().zip(to.components());
+    let shared = pairs.take_while(|(one, other)| one == other).count();
+    if shared == 0 {
+        return to.to_owned();
+    }
+    let up = from.components().skip(shared).map(|_| Component::ParentDir);
+    up.chain(to.components().skip(shared)).collect()
+}
+
+fn make(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String> {
     let name = &*arguments.name;
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     if !name.starts_with(|first: char| first.is_ascii_lowercase()) || !name.bytes().all(is_plain) {
@@ -96,22 +191,6 @@ fn make(arguments: &NewHarnessArgs) -> Result<PathBuf, String> {
             "there is an engine called `{name}` already: take another name"
         ));
     }
-    let sources = arguments
-        .sources
-        .clone()
-        .unwrap_or_else(|| PathBuf::from(env!("CARGO_MANIFEST_DIR")));
-    let manifest = fs::read_to_string(sources.join("Cargo.toml")).unwrap_or_default();
-    if !manifest.contains("name = \"synod-sim\"") {
-        return Err(format!(
-            "the package synod-sim is not in {}: say with --sources where it lies",
-            sources.display()
-        ));
-    }
-    let sources = fs::canonicalize(&sources)
-        .map_err(|error| format!("{}: {error}", sources.display()))?
-        .display()
-        .to_string();
-    let synod = format!("{{ path = {} }}", toml::Value::String(sources));
     let folder = arguments
         .output
         .clone()
@@ -122,11 +201,14 @@ fn make(arguments: &NewHarnessArgs) -> Result<PathBuf, String> {
             folder.display()
         ));
     }
+    let sources = arguments.sources.as_deref();
+    let dependency = Dependency::choose(sources, env!("SYNOD_BUILT_FROM"), &folder)?;
+    let synod = dependency.to_toml();
     for (file, text) in FILES {
         let text = text.replace("NAME", name).replace("SYNOD", &synod);
         write(&folder.join(file), &text)?;
     }
-    Ok(folder)
+    Ok((folder, dependency))
 }
 
 fn write(path: &Path, text: &str) -> Result<(), String> {
@@ -146,7 +228,7 @@ mod tests {
         NewHarnessArgs {
             name: name.to_owned(),
             output: Some(output),
-            sources: None,
+            sources: Some(env!("CARGO_MANIFEST_DIR").into()),
         }
     }
 
@@ -154,14 +236,25 @@ mod tests {
     fn a_package_with_scenarios_that_are_right_and_an_adapter_of_less_than_150_lines() {
         let place = tempfile::tempdir().expect("a folder");
         let folder = place.path().join("made");
-        assert_eq!(make(&arguments("mine", folder.clone())), Ok(folder.clone()));
+        let made = make(&arguments("mine", folder.clone()));
+        assert_eq!(made.expect("it is made").0, folder);
         for file in ["power-loss", "lossy-clients"] {
             let path = folder.join(format!("scenarios/{file}.toml"));
             let scenario = load_file(&path, &[], &names());
             assert!(scenario.is_ok(), "{scenario:?}");
         }
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("it is there");
-        assert!(manifest.contains("name = \"mine\"") && manifest.contains("{ path = \"/"));
+        assert!(manifest.contains("name = \"mine\"") && manifest.contains("# Note: "));
+        let manifest: toml::Table = manifest.parse().expect("it is TOML");
+        let path = Path::new(
+            manifest["dependencies"]["synod-sim"]["path"]
+                .as_str()
+                .expect("a path"),
+        );
+        assert!(
+            path.is_relative() && folder.join(path).join("build.rs").is_file(),
+            "{path:?}"
+        );
         let engine = fs::read_to_string(folder.join("src/engine.rs")).expect("it is there");
         let is_code = |line: &&str| !line.trim().is_empty() && !line.trim().starts_with("//");
         let lines = engine.lines().filter(is_code).count();
@@ -185,5 +278,23 @@ mod tests {
             ..arguments("mine", PathBuf::from("made"))
         };
         assert!(make(&lost).is_err_and(|error| error.contains("--sources")));
+    }
+
+    #[test]
+    fn the_dependency_follows_the_installation() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let chosen = |sources, built_from| {
+            Dependency::choose(sources, built_from, &root.join("a/b")).map(|it| it.to_toml())
+        };
+        assert_eq!(chosen(None, "package"), Ok(format!("{:?}", build::VERSION)));
+        assert_eq!(
+            chosen(None, "git 12ab https://example.org/synod").as_deref(),
+            Ok(r#"{ git = "https://example.org/synod", rev = "12ab" }"#)
+        );
+        assert!(chosen(None, "git").is_err_and(|error| error.contains("--sources")));
+        for toml in [chosen(None, "checkout"), chosen(Some(&root), "package")] {
+            let toml = toml.expect("it is a checkout");
+            assert!(toml.starts_with("{ path = \"../../sim\" }\n# "), "{toml}");
+        }
     }
 }
