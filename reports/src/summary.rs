@@ -1,5 +1,5 @@
-//! What many runs add up to: `summary.json`. The fields that CLI.md lists are a promise; others may
-//! come and go.
+//! The totals of a sweep, written as `summary.json`. `reports/schema/summary.json` is its JSON
+//! Schema.
 
 use std::collections::BTreeMap;
 

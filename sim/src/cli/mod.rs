@@ -1,5 +1,4 @@
-//! The `synod` command: arguments in, exit status out. CLI.md's promises are kept here; what the
-//! words do is done elsewhere.
+//! The `synod` command: parses the arguments, runs the subcommand and returns its exit status.
 
 #![expect(
     clippy::disallowed_types,

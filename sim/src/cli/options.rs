@@ -169,7 +169,7 @@ pub fn length(set: &[String]) -> u32 {
 /// How runs are made.
 #[derive(Args, Clone, Debug)]
 pub struct WorkOptions {
-    /// Worker processes [default: one for each core]
+    /// Worker processes, each limited to 2 GiB of address space except on macOS [default: one for each core]
     #[arg(long, short, env = "SYNOD_JOBS", value_name = "N", value_parser = units::workers)]
     pub jobs: Option<NonZero<usize>>,
     /// A run that takes more CPU time than this counts as a hang, and so does one that waits for ten

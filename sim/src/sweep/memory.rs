@@ -9,7 +9,7 @@
 pub const ADDRESS_SPACE: u64 = 2 << 30;
 
 /// Limits the address space of this process to so many bytes, or to what it is limited to already.
-/// A system that has no such limit has none here.
+/// This has no effect on macOS, which rejects or ignores the limit, or on systems other than Unix.
 pub fn limit(bytes: u64) {
     #[cfg(unix)]
     {
