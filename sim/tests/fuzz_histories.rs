@@ -13,7 +13,8 @@ use synod_reports::page::html::html;
 use synod_sim::check::linearizability::answer::{explain, text};
 use synod_sim::check::linearizability::budget::Budget;
 use synod_sim::check::linearizability::check::{Verdict, check};
-use synod_sim::history::input::{Format, Model, read};
+use synod_sim::check::linearizability::models::check_data_type;
+use synod_sim::history::input::{DataType, Format, HistoryReader, Model, ReadOptions, read};
 use synod_sim::history::jsonl;
 use synod_sim::page::history::of_history;
 
@@ -34,6 +35,14 @@ const PIECES: &[&str] = &[
     "\\u",
     "#",
     "#_",
+    "#:a",
+    "#\"",
+    "#<",
+    "^",
+    "/*",
+    "\u{1b}[",
+    "\r",
+    "ö",
     ":",
     ",",
     "-",
@@ -49,6 +58,20 @@ const BUDGET: Budget = Budget {
 };
 
 fn digest(bytes: &[u8]) {
+    for data_type in [
+        DataType::Mutex,
+        DataType::Set,
+        DataType::Queue,
+        DataType::MultiRegister,
+        DataType::Counter,
+    ] {
+        let mut reader = HistoryReader::new(ReadOptions::new(data_type));
+        if let Ok(loaded) = reader.read(bytes).and_then(|()| reader.finish())
+            && let (_, Some(why)) = check_data_type(&loaded.history, data_type, BUDGET)
+        {
+            assert!(!text::explanation(&loaded.history, &why).is_empty());
+        }
+    }
     for format in [Format::Auto, Format::Synod, Format::Jepsen] {
         for model in [Model::Register, Model::KeyValue] {
             let Ok(history) = read(bytes, format, model) else {

@@ -1,7 +1,16 @@
 //! Recorded histories through the command's own entry: the ones beside this file, and the
-//! collection with known verdicts where it is at hand.
+//! public collection with known verdicts, which is ignored by default.
 //!
 //! A file is named `<what>[.line-<n>].<model>.<kind>`; its folder is the verdict.
+
+#[path = "histories/command.rs"]
+mod command;
+#[path = "histories/etcd.rs"]
+mod etcd;
+#[path = "histories/formats.rs"]
+mod formats;
+#[path = "histories/inputs.rs"]
+mod inputs;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -161,20 +170,19 @@ fn a_picture_is_drawn_of_what_is_not_linearizable() {
     }
 }
 
-/// The collection is not part of the project; its README says where it comes from.
-/// `SYNOD_HISTORIES` names its folder where it is elsewhere.
+/// Porcupine's test data is not part of this project. `SYNOD_HISTORIES` names a folder that holds it,
+/// with a `verdicts.tsv` of a header and rows of file, model, and `true` or `false`.
 #[test]
+#[ignore = "needs public histories: set SYNOD_HISTORIES to their folder and pass --ignored"]
 #[expect(
     clippy::disallowed_methods,
     reason = "where the collection lies is no part of a run"
 )]
 fn known_verdicts_come_out() {
-    let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories");
-    let folder = std::env::var_os("SYNOD_HISTORIES").map_or_else(beside, PathBuf::from);
-    let Ok(verdicts) = fs::read_to_string(folder.join("verdicts.tsv")) else {
-        eprintln!("skipped: {} is not there", folder.display());
-        return;
-    };
+    let folder = std::env::var_os("SYNOD_HISTORIES").expect("SYNOD_HISTORIES names a folder");
+    let folder = PathBuf::from(folder);
+    let verdicts = fs::read_to_string(folder.join("verdicts.tsv"))
+        .unwrap_or_else(|error| panic!("{}/verdicts.tsv: {error}", folder.display()));
     let mut count = 0;
     for line in verdicts.lines().skip(1) {
         let [file, name, linearizable] = line.split('\t').collect::<Vec<_>>()[..] else {

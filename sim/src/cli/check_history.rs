@@ -1,12 +1,11 @@
 //! `synod check-history`: linearizability of a recorded history, with an answer for people, for
 //! programs, and as a picture.
 
-use std::fs::File;
-use std::io::{self, BufReader, Read, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Instant;
 
-use clap::{Args, ValueEnum};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Arg, ArgMatches, Args, ValueEnum};
 use serde_json::{Map, Value};
 use synod_reports::page::html::html;
 
@@ -14,64 +13,66 @@ use crate::check::linearizability::answer::{Explanation, json, text};
 use crate::check::linearizability::budget::{Budget, Exhausted};
 use crate::check::linearizability::chain::Method;
 use crate::check::linearizability::check::{Report, Verdict};
-use crate::check::linearizability::models::check_model;
-use crate::cli::terminal::print;
+use crate::check::linearizability::models::check_data_type;
+use crate::check::linearizability::sensitivity::convention_warnings;
+use crate::cli::{exit, history_source, terminal};
 use crate::history::input::{
-    Conventions, FailedCas, Format, Input, InputError, Model, Nil, Wanted, read_as,
+    Conventions, DataType, FailedCas, Format, Model, Nil, ReadOptions, TimeField, Wanted,
 };
-use crate::history::recorded::History;
+use crate::history::recorded::{History, Outcome, Recorded};
 use crate::page::history::of_history;
 
-/// What each format means, and examples.
+/// The formats, the conventions, and examples.
 const AFTER_HELP: &str = "\
-Conventions:
+Formats: JSON (one object per event, as lines or an array), EDN, Jepsen's history.txt and \
+jepsen.log, and Porcupine's call/return operations as JSON. A file may be gzipped, and UTF-8, \
+UTF-16 or Latin-1. Jepsen's [key value] tuples are recognised in every format and model.
 
-An ok took effect; a fail had no effect; an info, or a call without a return, may take effect at \
-any later time, or never, and its process is not used again. Everything begins with nil, or with \
---initial; sets and queues begin empty.
-
-JSON (--input synod), a line for each operation or an array of all: a failed cas says nothing of \
-the state unless it carries `saw` or `mismatch`; null is the absent value.
-
-Jepsen's log lines: a failed cas found another value than it expected; nil is the absent value.
-
-EDN: a failed cas says nothing of the state, and a read of nil says nothing (Knossos' register). \
-With `:f :get` and `:key`, nothing is absent: nil is the empty string (Porcupine's store).
+Conventions: an ok took effect; a fail had no effect; an info, or a call without a return, may \
+take effect at any later time, or never. Registers start as nil, counters as 0, and sets and \
+queues empty. A warning names the flag whenever the verdict rests on a default.
 
 mutex: acquire and release are a cas from free to taken, and back.
 
 set: an ok of add or remove may carry true or false: whether it changed the set. contains returns \
 true or false; read returns all of the set, as a list or a set.
 
-queue: a dequeue of nil found it empty, in every format, unless --nil unknown.
+queue: a dequeue of nil found it empty, unless --nil unknown. drain dequeues until the queue is \
+empty, and returns the values in order.
 
 multi-register: `:f :txn, :value [[:read :x nil] [:write :y 2]]`; reads see earlier writes of the \
 same transaction, and a read of nil says what --nil says.
 
+Exit status: 0 linearizable, 1 not linearizable, 2 unreadable input, 3 budget exhausted, 4 no \
+operation succeeded.
+
 Examples:
   synod check-history history.jsonl --model kv
   synod check-history jepsen.log --model register --picture why.html
-  synod check-history history.edn --model multi-register --initial 0";
+  synod check-history history.edn --model multi-register --initial 0
+  synod check-history history.txt.gz --model counter
+  synod check-history etcd-report/ --model kv";
+
+const TIME_FIELD: &str = "time_field";
 
 /// What `check-history` takes.
 #[derive(Args, Clone, Debug)]
-#[command(after_help = AFTER_HELP)]
+#[command(after_help = AFTER_HELP, arg = time_field_arg())]
 pub struct CheckHistoryArgs {
-    /// The history; `-` for standard input
+    /// The history, a report folder of etcd's robustness tests, or `-` for standard input
     pub file: PathBuf,
     /// What the operations are on
-    #[arg(long, value_enum)]
+    #[arg(long, value_parser = model_parser())]
     pub model: ModelArg,
     /// How the history is written
     #[arg(long, value_enum, default_value = "auto")]
     pub input: InputArg,
-    /// What a failed cas says that carries neither `saw` nor `mismatch`: that another value was
-    /// there, or nothing of the state. By default `mismatch` in Jepsen's log lines and `no-effect`
-    /// elsewhere
+    /// What a failed cas says if it carries no `saw`, `mismatch` or error [default: no-effect]
     #[arg(long, value_enum, value_name = "WHAT")]
     pub failed_cas: Option<FailedCasArg>,
-    /// What a read of nil says: that nothing was there, or nothing. By default `unknown` in EDN
-    /// and `absent` elsewhere, and of a queue
+    /// What a read of nil says. The default is `unknown` for a Jepsen test, which is a history with
+    /// a nemesis or `[key value]` tuples, as in Knossos. It is `absent` otherwise, and for queues and
+    /// get/put stores
     #[arg(long, value_enum, value_name = "WHAT")]
     pub nil: Option<NilArg>,
     /// The value at the start, of every key, as the history writes values; sets and queues are
@@ -115,7 +116,7 @@ pub enum ModelArg {
     Mutex,
     /// A set: add, remove, contains, and read, which returns all of it; or a set for every key
     Set,
-    /// A queue, first in first out: enqueue, dequeue; or a queue for every key
+    /// A queue, first in first out: enqueue, dequeue, drain; or a queue for every key
     Queue,
     /// Registers under transactions: txn, a list of [read key value] and [write key value]
     MultiRegister,
@@ -139,9 +140,10 @@ impl ModelArg {
 /// The `--input` of `check-history`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub enum InputArg {
-    /// As its first character suggests
+    /// Detect the format from the content
     Auto,
-    /// A JSON object a line, as synod writes them, or a JSON array of such objects
+    /// JSON: synod's or Jepsen's events, or Porcupine's operations
+    #[value(aliases = ["json", "porcupine"])]
     Synod,
     /// Jepsen's log lines or EDN operations
     #[value(alias = "edn")]
@@ -175,65 +177,130 @@ pub enum FormatArg {
     Json,
 }
 
-/// Checks and prints. The status is 0 for a linearizable history, 1 for one that is not, 2 for
-/// input that is no history, 3 if the budget did not suffice, 70 if the picture cannot be written.
-#[must_use]
-pub fn run(args: &CheckHistoryArgs) -> u8 {
-    if let Err(message) = check_picture(args) {
-        return crate::cli::terminal::fail(2, &message);
+// Users can build `CheckHistoryArgs` with a literal and match `ModelArg` exhaustively, so neither can
+// grow. `--time-field` and `--model counter` are therefore read from the matches, in `run_parsed`.
+
+fn time_field_arg() -> Arg {
+    Arg::new(TIME_FIELD).long("time-field").value_name("NAME").display_order(5).help(
+        "The field that holds the time of a JSON or EDN event, or `none` to use the order of the \
+         lines [default: time]",
+    )
+}
+
+fn model_parser() -> impl TypedValueParser<Value = ModelArg> {
+    let counter = PossibleValue::new(DataType::Counter.name())
+        .help("An integer: add, incr, decr, read; or a counter for every key");
+    let models = ModelArg::value_variants()
+        .iter()
+        .filter_map(ValueEnum::to_possible_value);
+    PossibleValuesParser::new(models.chain([counter]))
+        .map(|name| ModelArg::from_str(&name, false).unwrap_or(ModelArg::Register))
+}
+
+/// Runs the command with `args` and the options that only the program's `matches` hold.
+pub(super) fn run_parsed(args: &CheckHistoryArgs, matches: &ArgMatches) -> u8 {
+    let mut options = read_options(args);
+    if let Some((_, matches)) = matches.subcommand() {
+        if matches
+            .get_raw("model")
+            .is_some_and(|mut names| names.any(|name| name == DataType::Counter.name()))
+        {
+            options.data_type = DataType::Counter;
+        }
+        options.time_field = match matches.get_one::<String>(TIME_FIELD).map(String::as_str) {
+            None => TimeField::Default,
+            Some("none") => TimeField::LineOrder,
+            Some(name) => TimeField::Named(name.trim_start_matches(':').into()),
+        };
     }
-    let model = args.model.model();
-    let format = match args.input {
+    run_with(args, options)
+}
+
+fn read_options(args: &CheckHistoryArgs) -> ReadOptions {
+    let mut options = ReadOptions::new(DataType::of(args.model.model()));
+    options.format = match args.input {
         InputArg::Auto => Format::Auto,
         InputArg::Synod => Format::Synod,
         InputArg::Jepsen => Format::Jepsen,
     };
-    let wanted = wanted(args);
-    let input = open(&args.file).map_err(InputError::from);
-    let read = input.and_then(|input| {
-        read_as(
-            BufReader::with_capacity(1 << 16, input),
-            format,
-            model,
-            &wanted,
-        )
-    });
-    let Input {
-        history,
-        conventions,
-    } = match read {
-        Ok(input) => input,
-        Err(error) => {
-            let _ = writeln!(io::stderr(), "error: {}: {error}", args.file.display());
-            return 2;
-        }
+    options.wanted = wanted(args);
+    options
+}
+
+/// Checks and prints. The status is 0 for a linearizable history, 1 for one that is not, 2 for
+/// unreadable input, 3 if the budget did not suffice, 4 if no operation succeeded, and 70 if the
+/// picture cannot be written.
+#[must_use]
+pub fn run(args: &CheckHistoryArgs) -> u8 {
+    run_with(args, read_options(args))
+}
+
+fn run_with(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
+    if let Err(message) = check_picture(args) {
+        return terminal::fail(exit::USAGE, &message);
+    }
+    let mut loaded = match history_source::load(&args.file, options) {
+        Ok(loaded) => loaded,
+        Err(message) => return terminal::fail(exit::USAGE, &message),
     };
     let budget = Budget {
         steps: args.budget * 1_000_000,
         bytes: usize::try_from(args.memory * 1_000_000).unwrap_or(usize::MAX),
     };
     let start = Instant::now();
-    let (mut report, why) = check_model(&history, model, budget);
+    let (mut report, why) = check_data_type(&loaded.history, loaded.data_type, budget);
     report.certified |= why.as_ref().is_some_and(|why| why.searched);
     let seconds = start.elapsed().as_secs_f64();
+    let mut warnings = std::mem::take(&mut loaded.warnings);
+    warnings.extend(convention_warnings(
+        &mut loaded,
+        &wanted(args),
+        report.verdict,
+        budget,
+    ));
+    let (history, conventions) = (&loaded.history, loaded.conventions);
+    let operations = history.operations.len();
+    let is_vacuous = loaded.answered == 0 && operations > 0;
+    let succeeded = |operation: &Recorded| matches!(operation.outcome, Outcome::Ok(_));
+    if !is_vacuous
+        && report.verdict == Verdict::Linearizable
+        && !history.operations.iter().any(succeeded)
+    {
+        warnings.push(
+            "the history is trivially linearizable: no client operation wrote or read a value"
+                .into(),
+        );
+    }
+    let (verdict, status) = match report.verdict {
+        Verdict::Linearizable if is_vacuous => ("vacuous", exit::VACUOUS),
+        Verdict::Linearizable => ("linearizable", exit::PASSED),
+        Verdict::NotLinearizable { .. } => ("not-linearizable", exit::FAILED),
+        Verdict::Unknown { .. } => ("unknown", exit::INCONCLUSIVE),
+    };
     let answer = match args.format {
+        FormatArg::Human if status == exit::VACUOUS => {
+            format!(
+                "{verdict}: no operation succeeded (0 of {operations}), so nothing was checked\n"
+            )
+        }
         FormatArg::Human => {
-            human(&history, &report, why.as_ref(), seconds) + &taken(&history, conventions)
+            human(verdict, history, &report, why.as_ref(), seconds) + &taken(history, conventions)
         }
         FormatArg::Json => {
-            let mut answer = machine(&history, &report, why.as_ref(), seconds);
-            convention(&mut answer, &history, conventions);
+            let mut answer = machine(verdict, history, &report, why.as_ref(), seconds);
+            convention(&mut answer, history, conventions);
+            answer.insert("warnings".into(), warnings.clone().into());
             format!("{:#}\n", Value::Object(answer))
         }
     };
-    print(&answer);
-    if !draw(args, &history, &report, why.as_ref()) {
-        return 70;
+    terminal::print(&answer);
+    for warning in &warnings {
+        terminal::warn(warning);
     }
-    match report.verdict {
-        Verdict::Linearizable => 0,
-        Verdict::NotLinearizable { .. } => 1,
-        Verdict::Unknown { .. } => 3,
+    if draw(args, verdict, history, why.as_ref()) {
+        status
+    } else {
+        exit::HARNESS
     }
 }
 
@@ -248,26 +315,6 @@ fn wanted(args: &CheckHistoryArgs) -> Wanted {
             NilArg::Unknown => Nil::Unknown,
         }),
         initial: args.initial.clone(),
-    }
-}
-
-/// Opens a file. A device has no end and a pipe that nobody writes to has no beginning, so they are
-/// read only where a shell has opened them already.
-fn open(file: &Path) -> io::Result<Box<dyn Read>> {
-    if file.as_os_str() == "-" {
-        return Ok(Box::new(io::stdin()));
-    }
-    let what = std::fs::metadata(file)?;
-    let message = if what.is_dir() {
-        Some("this is a folder: name one of the files in it")
-    } else if what.is_file() || file.starts_with("/dev/fd") || file.starts_with("/proc/self/fd") {
-        None
-    } else {
-        Some("this is a device or a pipe: to read it, hand it in as standard input, and name `-`")
-    };
-    match message {
-        Some(message) => Err(io::Error::new(io::ErrorKind::InvalidInput, message)),
-        None => Ok(Box::new(File::open(file)?)),
     }
 }
 
@@ -287,28 +334,20 @@ fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
 
 fn draw(
     args: &CheckHistoryArgs,
+    verdict: &str,
     history: &History,
-    report: &Report,
     why: Option<&Explanation>,
 ) -> bool {
     let Some(file) = &args.picture else {
         return true;
     };
     let title = args.file.display().to_string();
-    let page = of_history(&title, name(report.verdict), history, why);
+    let page = of_history(&title, verdict, history, why);
     let written = std::fs::write(file, html(&page));
     if let Err(error) = &written {
-        let _ = writeln!(io::stderr(), "error: {}: {error}", file.display());
+        let _ = terminal::fail(exit::HARNESS, &format!("{}: {error}", file.display()));
     }
     written.is_ok()
-}
-
-fn name(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Linearizable => "linearizable",
-        Verdict::NotLinearizable { .. } => "not-linearizable",
-        Verdict::Unknown { .. } => "unknown",
-    }
 }
 
 fn reason(exhausted: Exhausted) -> String {
@@ -319,14 +358,20 @@ fn reason(exhausted: Exhausted) -> String {
     format!("the search gave up: {exhausted}; raise it with {option}")
 }
 
-fn human(history: &History, report: &Report, why: Option<&Explanation>, seconds: f64) -> String {
+fn human(
+    verdict: &str,
+    history: &History,
+    report: &Report,
+    why: Option<&Explanation>,
+    seconds: f64,
+) -> String {
     let [witness, zones, search, depth, unique] = report.methods;
     let (keys, operations) = (history.keys.len(), history.operations.len());
     let mut answer = format!(
         "{}: {operations} {} on {keys} {} in {:.3} ms (by the log's order {witness}, by zones \
          {zones}, by unique values {unique}, by breadth-first search {search}, by depth-first \
          search {depth})\n",
-        name(report.verdict),
+        verdict,
         if operations == 1 {
             "operation"
         } else {
@@ -376,13 +421,14 @@ fn convention(answer: &mut Map<String, Value>, history: &History, conventions: C
 }
 
 fn machine(
+    verdict: &str,
     history: &History,
     report: &Report,
     why: Option<&Explanation>,
     seconds: f64,
 ) -> Map<String, Value> {
     let mut answer = Map::new();
-    answer.insert("verdict".into(), name(report.verdict).into());
+    answer.insert("verdict".into(), verdict.into());
     answer.insert("operations".into(), history.operations.len().into());
     answer.insert("keys".into(), history.keys.len().into());
     answer.insert("seconds".into(), seconds.into());

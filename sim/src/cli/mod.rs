@@ -23,6 +23,7 @@ pub mod diff;
 mod environment;
 pub mod exit;
 pub mod explain;
+mod history_source;
 pub mod hunt;
 pub mod look;
 pub mod merge;
@@ -181,8 +182,8 @@ const DEEPEST: u8 = 2;
 #[must_use]
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    let cli = match parse(&arguments) {
-        Ok(cli) => cli,
+    let (cli, matches) = match parse(&arguments) {
+        Ok(parsed) => parsed,
         Err(error) => {
             // Help and versions are asked for; all else is a wrong use.
             if error.use_stderr() {
@@ -205,7 +206,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
         Command::Shrink(arguments) => shrink::run(&arguments, &cli.global),
         Command::Explain(arguments) => explain::run(&arguments, &cli.global),
         Command::Trace(arguments) => trace::run(&arguments, &cli.global),
-        Command::CheckHistory(arguments) => check_history::run(&arguments),
+        Command::CheckHistory(arguments) => check_history::run_parsed(&arguments, &matches),
         Command::Scenario(command) => scenario::run(command, &cli.global),
         Command::Bugs(arguments) => bugs::run(&arguments),
         Command::Hunt(arguments) => hunt::run(&arguments, &cli.global),
@@ -228,7 +229,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     terminal::settled(status)
 }
 
-fn parse(arguments: &[OsString]) -> Result<Cli, clap::Error> {
+fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error> {
     let mut command = Cli::command();
     let matches = command.try_get_matches_from_mut(arguments)?;
     if let Some(("sweep", sweep)) = matches.subcommand()
@@ -236,7 +237,8 @@ fn parse(arguments: &[OsString]) -> Result<Cli, clap::Error> {
     {
         return Err(command.error(ErrorKind::ArgumentConflict, message));
     }
-    Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+    let cli = Cli::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
+    Ok((cli, matches))
 }
 
 /// One page for the command and all its subcommands.

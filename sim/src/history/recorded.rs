@@ -34,7 +34,7 @@ pub enum Asked {
     Enqueue(Val),
     /// Take what is at the front of a queue.
     Dequeue,
-    /// Put a value into a set.
+    /// Put a value into a set, or add an integer to a counter.
     Add(Val),
     /// Take a value out of a set.
     Remove(Val),
@@ -221,6 +221,39 @@ pub struct History {
     pub initial: Val,
     /// Whether a process calls at the very time at which it returned.
     pub touching: bool,
+}
+
+impl History {
+    /// The name or number by which the input calls the process with this index.
+    #[must_use]
+    pub fn process_name(&self, process: u32) -> String {
+        match self.values.process_name(process) {
+            Some(name) => name.escape_debug().to_string(),
+            None => self
+                .processes
+                .get(process as usize)
+                .copied()
+                .unwrap_or_default()
+                .to_string(),
+        }
+    }
+
+    /// Whether operation `index` is a dequeue of the same drain as operation `index - 1`. The
+    /// dequeues of a drain share its interval and its lines, but take effect in order.
+    pub(crate) fn continues_drain(&self, index: u32) -> bool {
+        let Some(previous) = (index as usize).checked_sub(1) else {
+            return false;
+        };
+        let (previous, next) = (self.operations[previous], self.operations[index as usize]);
+        matches!((previous.asked, previous.outcome), (Asked::Dequeue, Outcome::Ok(value)) if value != ABSENT)
+            && matches!(next.outcome, Outcome::Ok(_))
+            && next.lines != [0; 2]
+            && next
+                == Recorded {
+                    outcome: next.outcome,
+                    ..previous
+                }
+    }
 }
 
 #[cfg(test)]

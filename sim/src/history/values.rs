@@ -32,6 +32,9 @@ pub struct Values {
     table: Table,
     /// What is in the lists that somebody looks into.
     lists: BTreeMap<Val, Box<[Val]>>,
+    /// The names of processes, by process index. They are kept here because users can build a
+    /// `History` with a struct literal, so it cannot gain a field.
+    process_names: BTreeMap<u32, Box<str>>,
 }
 
 impl Values {
@@ -102,6 +105,16 @@ impl Values {
     #[must_use]
     pub fn members(&self, list: Val) -> Option<&[Val]> {
         self.lists.get(&list).map(|members| &**members)
+    }
+
+    /// Records that the process with this index has a name rather than a number.
+    pub(crate) fn name_process(&mut self, process: u32, name: &str) {
+        self.process_names.insert(process, name.into());
+    }
+
+    /// The name of the process with this index, if it has one.
+    pub(crate) fn process_name(&self, process: u32) -> Option<&str> {
+        self.process_names.get(&process).map(|name| &**name)
     }
 
     /// How many there are, the absent one counted.

@@ -61,7 +61,7 @@ pub fn of_history(
         lanes: processes
             .iter()
             .map(|process| Lane {
-                name: format!("process {}", called(history, *process)),
+                name: format!("process {}", history.process_name(*process)),
                 sort: Sort::Client,
             })
             .collect(),

@@ -187,6 +187,7 @@ pub(super) fn searched<K: Machine>(
     let answer = match found.ending {
         Ending::Linearizable { order } => {
             if found.part == Part::Depth {
+                machine.stop_pruning();
                 let replayed = replay(machine, &partition.steps, &order);
                 assert_eq!(replayed, Ok(()), "the search gives an order that is one");
             }

@@ -37,6 +37,10 @@ pub trait Machine {
         false
     }
 
+    /// Makes [`Machine::step`] accept every legal step, including those that it rejects only to prune
+    /// a search. Called once, after the search and before its order is replayed.
+    fn stop_pruning(&mut self) {}
+
     /// A state that every other state can stand in for, if there is one.
     fn worst(&self) -> Option<u32> {
         None

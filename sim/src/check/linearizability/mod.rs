@@ -19,7 +19,8 @@
 //! - `chain` tries them in that order, `check` does so for each key, and `answer` says why not;
 //! - `models` checks sets, queues and registers of transactions: by what nobody can have made
 //!   (`unmade`), by their unique values in n log n (`set_order`, `queue_order`), or else by both
-//!   searches;
+//!   searches; `counter` adds counters to them;
+//! - `sensitivity` finds the conventions that a verdict rests on;
 //! - `online` holds a history that is still being made;
 //! - `aftermath` judges the reads that audits add to one history;
 //! - `generate` makes large histories to measure with, and `pending` those that are hard.
@@ -31,6 +32,9 @@ pub mod chain;
 mod chains;
 pub mod check;
 pub mod contradiction;
+mod counter;
+#[cfg(test)]
+mod counter_and_drain_tests;
 pub mod depth;
 #[cfg(test)]
 mod exact;
@@ -51,6 +55,7 @@ pub mod repair;
 pub mod restriction;
 mod room;
 pub mod search;
+pub(crate) mod sensitivity;
 mod set_order;
 #[cfg(test)]
 mod small;

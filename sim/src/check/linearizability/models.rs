@@ -1,4 +1,4 @@
-//! Histories of sets, queues and registers of transactions, taken apart as far as each allows.
+//! Histories of sets, queues, counters and registers of transactions, taken apart as far as each allows.
 //!
 //! What is apart can be judged apart (Herlihy and Wing's locality): a set that is never read as a
 //! whole is an object for each value, and registers fall into groups that no transaction connects.
@@ -12,13 +12,14 @@ use crate::check::linearizability::budget::Budget;
 use crate::check::linearizability::chain::{Answer, Judged, Method, searched};
 use crate::check::linearizability::check::{ByKey, Report, Verdict, check, over_keys};
 use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::machine::Interned;
+use crate::check::linearizability::counter::{Counter, CounterMachine, CounterOperation};
+use crate::check::linearizability::machine::{Interned, Machine};
 use crate::check::linearizability::partition::{Partition, Renumber, Timed};
 use crate::check::linearizability::search::{Ending, Remember, search};
 use crate::check::linearizability::turns::{InTurn, turns};
 use crate::check::linearizability::unmade::{Use, unmade};
 use crate::check::linearizability::{queue_order, set_order};
-use crate::history::input::Model;
+use crate::history::input::{DataType, Model};
 use crate::history::multi_register::{Access, MultiRegister, accesses};
 use crate::history::queue::{Queue, QueueOperation};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded, What};
@@ -33,26 +34,64 @@ pub fn check_model(
     model: Model,
     budget: Budget,
 ) -> (Report, Option<Explanation>) {
-    match model {
-        Model::Register | Model::KeyValue | Model::Mutex => {
+    check_data_type(history, DataType::of(model), budget)
+}
+
+/// Checks a history of any data type, and explains why if it is not linearizable.
+#[must_use]
+pub fn check_data_type(
+    history: &History,
+    data_type: DataType,
+    budget: Budget,
+) -> (Report, Option<Explanation>) {
+    check_in_detail(history, data_type, budget, Detail::Explanation)
+}
+
+/// Checks a history without the cost of an explanation.
+pub(super) fn verdict(history: &History, data_type: DataType, budget: Budget) -> Verdict {
+    check_in_detail(history, data_type, budget, Detail::Verdict)
+        .0
+        .verdict
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Detail {
+    Verdict,
+    Explanation,
+}
+
+fn check_in_detail(
+    history: &History,
+    data_type: DataType,
+    budget: Budget,
+    detail: Detail,
+) -> (Report, Option<Explanation>) {
+    match data_type {
+        DataType::Register | DataType::KeyValue | DataType::Mutex => {
             let report = check(history, budget);
             let why = match report.verdict {
-                Verdict::NotLinearizable { key } => explain(history, key, budget),
+                Verdict::NotLinearizable { key } if detail == Detail::Explanation => {
+                    explain(history, key, budget)
+                }
                 _ => None,
             };
             (report, why)
         }
-        Model::Set => check_object(&Set, history, budget),
-        Model::Queue => check_object(&Queue, history, budget),
-        Model::MultiRegister => {
+        DataType::Set => check_object(&Set, history, budget, detail),
+        DataType::Queue => check_object(&Queue, history, budget, detail),
+        DataType::Counter => check_object(&Counter::of(history), history, budget, detail),
+        DataType::MultiRegister => {
             let initial = history.initial;
-            check_object(&MultiRegister { initial }, history, budget)
+            check_object(&MultiRegister { initial }, history, budget, detail)
         }
     }
 }
 
 /// An object whose histories can be checked.
-trait Object: Spec {
+trait Object: Spec + Sized {
+    /// Whether a refutation by [`Object::decide`] also identifies the shortest failing prefix.
+    const DECIDES_EVERY_PREFIX: bool = true;
+
     /// What an operation says and does; none if that is nothing.
     fn observed(&self, history: &History, operation: &Recorded) -> Option<Self::Operation>;
 
@@ -68,8 +107,22 @@ trait Object: Spec {
             .collect()
     }
 
+    /// The machine that searches run for `operations`, which are the steps of `line`.
+    fn machine<'m>(
+        &'m self,
+        _line: &'m Partition<'_>,
+        operations: &'m [Self::Operation],
+    ) -> impl Machine {
+        Interned::new(self, operations.iter().collect())
+    }
+
     /// Whether a part has an order, where its unique values tell.
-    fn decide(&self, part: &Partition<'_>, operations: &[&Self::Operation]) -> Option<bool>;
+    fn decide(
+        &self,
+        history: &History,
+        part: &Partition<'_>,
+        operations: &[&Self::Operation],
+    ) -> Option<bool>;
 }
 
 impl Object for Queue {
@@ -85,8 +138,41 @@ impl Object for Queue {
         }
     }
 
-    fn decide(&self, part: &Partition<'_>, operations: &[&QueueOperation]) -> Option<bool> {
-        queue_order::decide(&part.steps, operations, part.events.len())
+    fn decide(
+        &self,
+        history: &History,
+        part: &Partition<'_>,
+        operations: &[&QueueOperation],
+    ) -> Option<bool> {
+        let continues_drain = |id| history.continues_drain(id);
+        queue_order::decide(&part.steps, operations, part.events.len(), continues_drain)
+    }
+}
+
+impl Object for Counter {
+    const DECIDES_EVERY_PREFIX: bool = false;
+
+    fn observed(&self, history: &History, operation: &Recorded) -> Option<CounterOperation> {
+        self.operation(history, operation)
+    }
+
+    fn uses(&self, _operation: &CounterOperation, _uses: &mut Vec<Use>) {}
+
+    fn machine<'m>(
+        &'m self,
+        line: &'m Partition<'_>,
+        operations: &'m [CounterOperation],
+    ) -> impl Machine {
+        CounterMachine::new(self, line, operations)
+    }
+
+    fn decide(
+        &self,
+        _history: &History,
+        part: &Partition<'_>,
+        operations: &[&CounterOperation],
+    ) -> Option<bool> {
+        (!self.reads_are_in_bounds(part, operations)).then_some(false)
     }
 }
 
@@ -128,7 +214,12 @@ impl Object for Set {
         history.operations.iter().map(part).collect()
     }
 
-    fn decide(&self, part: &Partition<'_>, operations: &[&SetOperation]) -> Option<bool> {
+    fn decide(
+        &self,
+        _history: &History,
+        part: &Partition<'_>,
+        operations: &[&SetOperation],
+    ) -> Option<bool> {
         set_order::decide(&part.steps, operations)
     }
 }
@@ -184,16 +275,21 @@ impl Object for MultiRegister {
                 );
                 others[one] = other;
             }
-            firsts.push(first);
+            firsts.push((operation.key, first));
         }
         let mut numbers = Numbers::default();
         firsts
             .into_iter()
-            .map(|first| numbers.of(root(&mut others, first)))
+            .map(|(key, first)| numbers.of((key, root(&mut others, first))))
             .collect()
     }
 
-    fn decide(&self, _part: &Partition<'_>, _operations: &[&Vec<Access>]) -> Option<bool> {
+    fn decide(
+        &self,
+        _history: &History,
+        _part: &Partition<'_>,
+        _operations: &[&Vec<Access>],
+    ) -> Option<bool> {
         None
     }
 }
@@ -216,6 +312,7 @@ impl<T: Ord> Numbers<T> {
 
 /// A part of a history: its operations on a line, and what they are.
 struct Part<'a, S: Spec> {
+    history: &'a History,
     line: Partition<'a>,
     operations: Vec<S::Operation>,
 }
@@ -246,19 +343,30 @@ impl<'a, S: Object> Part<'a, S> {
             .iter()
             .map(|step| observed(step.id).expect("what says nothing is not on the line"))
             .collect();
-        let line = Partition {
-            turns: turns(history, &line.steps),
-            ..line
-        };
-        Self { line, operations }
+        let mut turns = turns(history, &line.steps);
+        let drained = (0u32..)
+            .zip(&line.steps)
+            .filter(|(_, step)| history.continues_drain(step.id));
+        turns.extend(drained.map(|(at, _)| (at, at - 1)));
+        let line = Partition { turns, ..line };
+        Self {
+            history,
+            line,
+            operations,
+        }
     }
 
     /// Judges the operations on their own line, or on one that tells them apart.
     fn judge(&self, object: &S, line: &Partition<'_>, budget: Budget) -> Judged {
-        // Unique values know nothing of turns.
+        // `decide` respects the order within a drain, but no other turns.
+        let in_drain = |at: &u32| self.history.continues_drain(line.steps[*at as usize].id);
         let decided = object
-            .decide(line, &self.operations.iter().collect::<Vec<_>>())
-            .filter(|linearizable| !linearizable || line.turns.is_empty());
+            .decide(
+                self.history,
+                line,
+                &self.operations.iter().collect::<Vec<_>>(),
+            )
+            .filter(|linearizable| !linearizable || line.turns.keys().all(in_drain));
         match decided {
             Some(linearizable) => Judged {
                 answer: if linearizable {
@@ -337,15 +445,8 @@ impl<'a, S: Object> Part<'a, S> {
         })
     }
 
-    fn machine<'m>(
-        &'m self,
-        object: &'m S,
-        line: &'m Partition<'_>,
-    ) -> InTurn<'m, Interned<'m, S>> {
-        InTurn::new(
-            Interned::new(object, self.operations.iter().collect()),
-            line,
-        )
+    fn machine<'m>(&'m self, object: &'m S, line: &'m Partition<'_>) -> impl Machine {
+        InTurn::new(object.machine(line, &self.operations), line)
     }
 
     /// The shortest prefix without an order, where unique values tell. What they do not give is the
@@ -361,7 +462,7 @@ impl<'a, S: Object> Part<'a, S> {
                 .filter_map(|step| whole.find(|(other, _)| other.id == step.id))
                 .map(|(_, operation)| operation)
                 .collect();
-            object.decide(&prefix, &operations)
+            object.decide(self.history, &prefix, &operations)
         };
         let Partition { steps, events, .. } = &self.line;
         if has_order(events.len())? {
@@ -379,15 +480,21 @@ impl<'a, S: Object> Part<'a, S> {
             !matches!(order, Ending::Linearizable { .. }),
             "the unique values have no order up to {good}, and the search has"
         );
-        let (order, searched) = match order {
-            Ending::Stuck { order, .. } => (order, true),
-            _ => (Vec::new(), false),
+        let last = (events[good] / 2, u32::try_from(good).ok()?);
+        let ((operation, place), order, searched) = match order {
+            Ending::Stuck { order, .. } if S::DECIDES_EVERY_PREFIX => (last, order, true),
+            Ending::Stuck {
+                operation,
+                place,
+                order,
+            } => ((operation, place), order, true),
+            _ => (last, Vec::new(), false),
         };
         Some(Stuck {
-            operation: events[good] / 2,
-            place: u32::try_from(good).ok()?,
+            operation,
+            place,
             order,
-            shortest: true,
+            shortest: searched || S::DECIDES_EVERY_PREFIX,
             searched,
         })
     }
@@ -408,6 +515,7 @@ fn check_object<S: Object>(
     object: &S,
     history: &History,
     budget: Budget,
+    detail: Detail,
 ) -> (Report, Option<Explanation>) {
     let parts = object.parts(history);
     let count = parts.iter().max().map_or(0, |last| *last as usize + 1);
@@ -432,7 +540,9 @@ fn check_object<S: Object>(
         Verdict::Linearizable => {}
         Verdict::Unknown { key: at, .. } => *at = key(*at),
         Verdict::NotLinearizable { key: at } => {
-            why = part(*at).explain(object, key(*at), found, budget);
+            if detail == Detail::Explanation {
+                why = part(*at).explain(object, key(*at), found, budget);
+            }
             *at = key(*at);
         }
     }

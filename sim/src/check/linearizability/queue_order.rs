@@ -15,6 +15,11 @@
 //! whatever it took is no worse off than if it had stayed; so the values that stayed are given to
 //! these dequeues, those that were enqueued first to those that were called first: each of the
 //! three rules binds the earlier value at least as tightly as the later one.
+//!
+//! The dequeues of a drain share one interval but are ordered, so their values were enqueued in that
+//! order too. Each enqueue is narrowed to start no earlier than its predecessor and to end no later
+//! than its successor. That is also sufficient: two values that a linearization has in the wrong order
+//! can then swap places. Likewise the drain finds the queue empty only after its last enqueue began.
 
 use std::collections::BTreeMap;
 
@@ -30,11 +35,16 @@ struct Value {
     dequeue: Option<(u32, u32)>,
 }
 
-/// Whether there is an order; none if a value is enqueued twice.
-pub fn decide(steps: &[Step], operations: &[&QueueOperation], events: usize) -> Option<bool> {
+/// Whether there is an order; none if a value is enqueued twice. `continues_drain` tells whether the
+/// step with an id belongs to the same drain as the step before it.
+pub fn decide(
+    steps: &[Step],
+    operations: &[&QueueOperation],
+    events: usize,
+    continues_drain: impl Fn(u32) -> bool,
+) -> Option<bool> {
     let mut values: BTreeMap<Val, Value> = BTreeMap::new();
     let mut takes = Vec::new();
-    let mut empties = Vec::new();
     for (step, operation) in steps.iter().zip(operations) {
         match **operation {
             QueueOperation::Enqueue(value) => {
@@ -52,26 +62,47 @@ pub fn decide(steps: &[Step], operations: &[&QueueOperation], events: usize) -> 
             }
             // Calls are in their order.
             QueueOperation::Take => takes.push(step.call),
-            QueueOperation::Empty => empties.push((step.call, step.ret)),
             // In the beginning of a history: nothing has come back yet.
             QueueOperation::Dequeue(_) if step.ret == OPEN => takes.push(step.call),
-            QueueOperation::Dequeue(_) => {}
+            QueueOperation::Dequeue(_) | QueueOperation::Empty => {}
         }
     }
+    let mut empties = Vec::new();
+    // The latest call among the enqueues of the current drain's values.
+    let mut drain_call = 0;
     for (step, operation) in steps.iter().zip(operations) {
-        let QueueOperation::Dequeue(value) = operation else {
-            continue;
-        };
-        if step.ret == OPEN {
-            continue;
+        if !continues_drain(step.id) {
+            drain_call = 0;
         }
-        let Some(value) = values.get_mut(value) else {
-            return Some(false);
-        };
-        if value.dequeue.is_some() || step.ret < value.enqueue.0 {
-            return Some(false);
+        match operation {
+            QueueOperation::Empty => empties.push((step.call.max(drain_call), step.ret)),
+            QueueOperation::Dequeue(value) if step.ret != OPEN => {
+                let Some(value) = values.get_mut(value) else {
+                    return Some(false);
+                };
+                drain_call = drain_call.max(value.enqueue.0);
+                if value.dequeue.is_some() || step.ret.min(value.enqueue.1) < drain_call {
+                    return Some(false);
+                }
+                value.enqueue.0 = drain_call;
+                value.dequeue = Some((step.call, step.ret));
+            }
+            _ => {}
         }
-        value.dequeue = Some((step.call, step.ret));
+    }
+    // The earliest return among the enqueues of the current drain's later values.
+    let mut drain_ret = OPEN;
+    for (step, operation) in steps.iter().zip(operations).rev() {
+        if let QueueOperation::Dequeue(value) = operation
+            && step.ret != OPEN
+            && let Some(value) = values.get_mut(value)
+        {
+            drain_ret = drain_ret.min(value.enqueue.1);
+            value.enqueue.1 = drain_ret;
+        }
+        if !continues_drain(step.id) {
+            drain_ret = OPEN;
+        }
     }
     let mut values: Vec<Value> = values
         .into_values()

@@ -127,6 +127,10 @@ impl<K: Machine> Machine for InTurn<'_, K> {
         self.machine.idle(operation, now)
     }
 
+    fn stop_pruning(&mut self) {
+        self.machine.stop_pruning();
+    }
+
     fn worst(&self) -> Option<u32> {
         self.machine.worst()
     }

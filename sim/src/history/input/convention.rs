@@ -1,14 +1,13 @@
-//! What the same words mean in histories of different origin, and which meaning was taken.
+//! The conventions that decide what a failed cas and a read of nil say about the state.
 //!
-//! Each format begins with the convention of those who write it. A line that speaks for itself (a
-//! failed compare-and-set with `saw` or `mismatch`) is taken at its word under every convention. One
-//! that saw what it expected is wrong where failures are mismatches; where they have no effect it
-//! failed for another reason.
-//! Nothing is concluded from the words of an error.
+//! The defaults depend on the content of a history, never on its file format. A failed cas that
+//! carries `saw` or `mismatch` is taken at its word under every convention, and one that carries
+//! only an error had no effect. A cas that saw its expected value is a violation where failures
+//! are mismatches; otherwise it failed for another reason.
 
 use crate::history::input::model::Model;
 
-/// What a failed compare-and-set says that carries neither `saw` nor `mismatch`.
+/// What a failed cas says if it carries no `saw`, `mismatch` or error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailedCas {
     /// That another value was there than it expected.
@@ -26,12 +25,12 @@ pub enum Nil {
     Unknown,
 }
 
-/// What is wanted other than the format's convention.
+/// Overrides of the default conventions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Wanted {
-    /// In place of the format's.
+    /// Replaces the default.
     pub failed_cas: Option<FailedCas>,
-    /// In place of the format's.
+    /// Replaces the default.
     pub nil: Option<Nil>,
     /// The value of every key at the start, as the format writes values.
     pub initial: Option<String>,
@@ -47,17 +46,18 @@ pub struct Conventions {
 }
 
 impl Conventions {
-    /// A failure says only what it carries, and null is the absent value: synod's own lines.
+    /// A failure says only what it carries, and null is the absent value. This is the default.
     pub const SYNOD: Self = Self {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Absent,
     };
-    /// A failed compare-and-set compared: the log lines of Jepsen's register tests.
+    /// A failed cas found another value, as in Porcupine's model of Jepsen's etcd logs.
     pub const LOG: Self = Self {
         failed_cas: FailedCas::Mismatch,
         nil: Nil::Absent,
     };
-    /// Nothing is known of the state from a failure or from nil: Knossos' register.
+    /// Nothing is known of the state from a failure or from nil, as in Knossos' register. This
+    /// is the default for a history that has nemesis operations or `[key value]` tuples.
     pub const EDN: Self = Self {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Unknown,

@@ -1,4 +1,8 @@
-//! As much of EDN as Jepsen writes: a reader of forms that knows their lines.
+//! A reader for EDN and for the other forms that Clojure prints: regexes, vars, metadata,
+//! namespaced maps and `#<Object>`. [`Edn`] also represents the values of the other formats.
+
+use crate::history::input::text::is_comment;
+use crate::history::values::{ABSENT, Form, Val, Values};
 
 /// How deep forms may be nested.
 const DEEPEST: usize = 64;
@@ -23,12 +27,79 @@ pub enum Edn {
     Set(Vec<Edn>),
     /// A map.
     Map(Vec<(Edn, Edn)>),
+    /// A record or tagged literal. Values with different tags differ.
+    Tagged(String, Box<Edn>),
 }
 
 impl Edn {
-    /// The value of a keyword in a map.
+    /// The form without its tags.
+    pub fn untagged(&self) -> &Edn {
+        match self {
+            Edn::Tagged(_, form) => form.untagged(),
+            form => form,
+        }
+    }
+
+    /// The text of a keyword or a string. JSON exports write keywords as strings, with or without
+    /// the colon.
+    pub fn name(&self) -> Option<&str> {
+        match self {
+            Edn::Keyword(name) => Some(name),
+            Edn::Text(name) => Some(name.strip_prefix(':').unwrap_or(name)),
+            _ => None,
+        }
+    }
+
+    /// The value of `true` or `false`.
+    pub fn as_bool(&self) -> Option<bool> {
+        match self {
+            Edn::Other(text) => text.parse().ok(),
+            _ => None,
+        }
+    }
+
+    /// The value of an integer that fits `T`.
+    pub fn as_integer<T: std::str::FromStr>(&self) -> Option<T> {
+        match self {
+            Edn::Whole(digits) => digits.parse().ok(),
+            _ => None,
+        }
+    }
+
+    /// Interns the form as an opaque value.
+    pub fn intern(&self, values: &mut Values) -> Val {
+        match self {
+            Edn::Nil => ABSENT,
+            Edn::Text(text) => values.text(text.as_bytes()),
+            Edn::Whole(text) | Edn::Other(text) => values.intern(Form::Other, text.as_bytes()),
+            other => values.intern(Form::Other, other.canonical().as_bytes()),
+        }
+    }
+
+    /// Interns the form so that [`Values::members`] can look into its lists.
+    pub fn intern_list(&self, values: &mut Values) -> Val {
+        let Edn::List(members) = self else {
+            return self.intern(values);
+        };
+        let members: Vec<Val> = members
+            .iter()
+            .map(|member| member.intern_list(values))
+            .collect();
+        values.list(&members)
+    }
+
+    /// The canonical text, which is equal for equal values.
+    pub fn canonical(&self) -> String {
+        let mut text = String::new();
+        self.write(&mut text);
+        text
+    }
+
+    /// The value of a keyword in a map or record.
     pub fn get(&self, name: &str) -> Option<&Edn> {
-        let Edn::Map(pairs) = self else { return None };
+        let Edn::Map(pairs) = self.untagged() else {
+            return None;
+        };
         pairs
             .iter()
             .find(|(key, _)| matches!(key, Edn::Keyword(key) if key == name))
@@ -85,6 +156,12 @@ impl Edn {
                 out.push_str(&texts.join(","));
                 out.push('}');
             }
+            Edn::Tagged(tag, form) => {
+                out.push('#');
+                out.push_str(tag);
+                out.push(' ');
+                form.write(out);
+            }
         }
     }
 }
@@ -95,12 +172,31 @@ pub struct Reader<'t> {
     at: usize,
     /// The line at `at`, counted from 1.
     pub line: u32,
+    whole_file: bool,
 }
 
 impl<'t> Reader<'t> {
     /// A reader of this text, which begins in this line.
     pub fn new(text: &'t str, line: u32) -> Self {
-        Self { text, at: 0, line }
+        Self {
+            text,
+            at: 0,
+            line,
+            whole_file: false,
+        }
+    }
+
+    /// A reader of a whole file, which may have comment lines between its operations.
+    pub fn of_file(text: &'t str) -> Self {
+        Self {
+            whole_file: true,
+            ..Self::new(text, 1)
+        }
+    }
+
+    /// The text that has not been read yet.
+    pub fn rest(&self) -> &'t str {
+        self.text.get(self.at..).unwrap_or("")
     }
 
     fn peek(&self) -> Option<u8> {
@@ -117,7 +213,7 @@ impl<'t> Reader<'t> {
     /// Steps over white space, comments and discarded forms, which may stand where no form follows.
     fn skip_blank(&mut self, depth: usize) -> Result<(), String> {
         while let Some(byte) = self.peek() {
-            if byte == b';' {
+            if byte == b';' || depth == 0 && self.at_comment_line() {
                 while self.peek().is_some_and(|byte| byte != b'\n') {
                     self.skip();
                 }
@@ -131,6 +227,18 @@ impl<'t> Reader<'t> {
             }
         }
         Ok(())
+    }
+
+    /// Whether a comment in another language's syntax, such as `# note`, starts the line here.
+    fn at_comment_line(&self) -> bool {
+        matches!(self.peek(), Some(b'#' | b'/' | b'-' | b'`'))
+            && self.whole_file
+            && self.text[..self.at]
+                .trim_end_matches([' ', '\t'])
+                .bytes()
+                .last()
+                .is_none_or(|byte| byte == b'\n')
+            && is_comment(self.rest())
     }
 
     /// What closes the vector or list that stands next, if one does; steps into it.
@@ -177,6 +285,12 @@ impl<'t> Reader<'t> {
             Some(b'(') => Ok(Edn::List(self.items(b')', depth)?)),
             Some(b'{') => self.map(depth),
             Some(b'#') => self.dispatch(depth),
+            // Metadata does not take part in equality.
+            Some(b'^') => {
+                self.skip();
+                self.form(depth + 1)?;
+                self.form(depth + 1)
+            }
             Some(byte @ (b']' | b')' | b'}')) => {
                 Err(format!("`{}` closes nothing", char::from(byte)))
             }
@@ -184,16 +298,64 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// A set, a symbolic value such as `##Inf`, or a tag, which is dropped.
+    /// Reads a form that starts with `#`.
     fn dispatch(&mut self, depth: usize) -> Result<Edn, String> {
+        let start = self.at;
         self.skip();
         match self.peek() {
-            Some(b'{') => Ok(Edn::Set(self.items(b'}', depth)?)),
-            Some(b'#') => Ok(Edn::Other(format!("#{}", self.word()))),
-            _ => {
-                // The tag may touch the form that follows it: `#jepsen.history.Op{...}`.
-                self.word();
-                self.form(depth + 1)
+            Some(b'{') => return Ok(Edn::Set(self.items(b'}', depth)?)),
+            // `##Inf`, or a var such as `#'jepsen.db/kill!`.
+            Some(b'#' | b'\'') => _ = self.word(),
+            Some(b'"') => self.regex()?,
+            Some(b'<') => self.unreadable_object()?,
+            _ => return self.tagged(depth),
+        }
+        Ok(Edn::Other(self.text[start..self.at].into()))
+    }
+
+    fn tagged(&mut self, depth: usize) -> Result<Edn, String> {
+        // The tag may touch the form that follows it: `#jepsen.history.Op{...}`.
+        let tag = self.word();
+        let form = self.form(depth + 1)?;
+        let is_tuple = tag.ends_with("independent.Tuple") || tag.ends_with("MapEntry");
+        Ok(match (tag.strip_prefix(':'), form) {
+            (Some(namespace), Edn::Map(pairs)) => {
+                let qualified = |(key, value)| (qualify(namespace, key), value);
+                Edn::Map(pairs.into_iter().map(qualified).collect())
+            }
+            (None, form) if is_tuple => match (form.get("key"), form.get("value")) {
+                (Some(key), Some(value)) => Edn::List(vec![key.clone(), value.clone()]),
+                _ => form,
+            },
+            (_, form) => Edn::Tagged(tag.into(), Box::new(form)),
+        })
+    }
+
+    /// Steps over a regex literal. Its escapes are not those of a string.
+    fn regex(&mut self) -> Result<(), String> {
+        self.skip();
+        let mut escaped = false;
+        loop {
+            let byte = self.peek().ok_or("a regex does not end")?;
+            self.skip();
+            if byte == b'"' && !escaped {
+                return Ok(());
+            }
+            escaped = byte == b'\\' && !escaped;
+        }
+    }
+
+    /// Steps over `#<Class text>`, which is how Clojure before 1.7 prints Java objects.
+    fn unreadable_object(&mut self) -> Result<(), String> {
+        let mut open = 0usize;
+        loop {
+            let byte = self.peek().ok_or("a `#<` has no closing `>`")?;
+            self.skip();
+            match byte {
+                b'<' => open += 1,
+                b'>' if open == 1 => return Ok(()),
+                b'>' => open -= 1,
+                _ => {}
             }
         }
     }
@@ -202,7 +364,7 @@ impl<'t> Reader<'t> {
         self.skip();
         let mut items = Vec::new();
         loop {
-            self.skip_blank(depth)?;
+            self.skip_blank(depth + 1)?;
             if self.peek() == Some(end) {
                 self.skip();
                 return Ok(items);
@@ -310,6 +472,25 @@ impl<'t> Reader<'t> {
     }
 }
 
+/// Expands a key of a namespaced map: `#:a{:b 1, :_/c 2, :d/e 3}` is `{:a/b 1, :c 2, :d/e 3}`.
+fn qualify(namespace: &str, key: Edn) -> Edn {
+    let qualified = |name: String| match name.strip_prefix("_/") {
+        Some(bare) => bare.into(),
+        None if name.contains('/') => name,
+        None => format!("{namespace}/{name}"),
+    };
+    let is_symbol = key.as_bool().is_none();
+    match key {
+        Edn::Keyword(name) => Edn::Keyword(qualified(name)),
+        Edn::Other(name)
+            if is_symbol && name.starts_with(|c: char| c.is_alphabetic() || c == '_') =>
+        {
+            Edn::Other(qualified(name))
+        }
+        key => key,
+    }
+}
+
 /// Canonical digits of a whole number: `+07N` is `7`.
 fn whole(word: &str) -> Option<String> {
     let (minus, digits) = match word.strip_prefix('-') {
@@ -365,6 +546,33 @@ mod tests {
         let mut text = String::new();
         op.get("value").expect("it is there").write(&mut text);
         assert_eq!(text, "[:k,[1,null]]");
+    }
+
+    #[test]
+    fn namespaces_and_tags_take_part_in_equality() {
+        let text = |form: &str| one(form).canonical();
+        assert_ne!(text("#:a{:b 1}"), text("#:c{:b 1}"));
+        assert_ne!(text("#:a{:b 1}"), text("{:b 1}"));
+        assert_eq!(
+            text("#:a{:b 1, :_/c 2, :d/e 3, f 4, 5 6}"),
+            text("{:a/b 1, :c 2, :d/e 3, a/f 4, 5 6}")
+        );
+        assert_ne!(text("#my.Cat{:age 1}"), text("#my.Dog{:age 1}"));
+        assert_ne!(text("#uuid \"1\""), text("\"1\""));
+        assert_eq!(text("^{:line 3} [1]"), text("[1]"));
+    }
+
+    #[test]
+    fn clojure_literals_are_single_values() {
+        for form in [
+            r#"#"seg-\d+\"]""#,
+            "#'jepsen.db/kill!",
+            "#<Atom@1f: #<Foo a b>>",
+        ] {
+            let expected = Edn::List(vec![Edn::Other(form.into()), Edn::Nil]);
+            assert_eq!(one(&format!("[{form} nil]")), expected);
+        }
+        assert!(Reader::new("#\"open", 1).next().is_err());
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What operations are called, and which of them each model has.
 
-use crate::history::input::model::Model;
+use crate::history::input::model::DataType;
 
 /// What an operation does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,12 +31,18 @@ pub enum Function {
     Contains,
     /// `txn`: reads and writes of several registers at once.
     Txn,
+    /// `drain`: dequeues until the queue is empty.
+    Drain,
+    /// `incr`: adds its value, or 1, to a counter.
+    Increment,
+    /// `decr`: subtracts its value, or 1, from a counter.
+    Decrement,
 }
 
 impl Function {
-    /// The function of this name.
+    /// The function of this name, in any letter case.
     pub fn named(name: &str) -> Option<Self> {
-        Some(match name {
+        Some(match name.to_ascii_lowercase().as_str() {
             "read" | "get" => Self::Read,
             "write" | "put" => Self::Write,
             "cas" => Self::Cas,
@@ -50,26 +56,39 @@ impl Function {
             "remove" => Self::Remove,
             "contains" => Self::Contains,
             "txn" => Self::Txn,
+            "drain" => Self::Drain,
+            "incr" | "inc" | "increment" => Self::Increment,
+            "decr" | "dec" | "decrement" => Self::Decrement,
             _ => return None,
         })
     }
 
-    /// Whether the objects of a model have it.
-    pub fn of(self, model: Model) -> bool {
+    /// The data types that have this function.
+    pub fn data_types(self) -> &'static [DataType] {
+        use DataType::{Counter, KeyValue, MultiRegister, Mutex, Queue, Register, Set};
         match self {
-            Self::Read => matches!(model, Model::Register | Model::KeyValue | Model::Set),
-            Self::Write | Self::Cas | Self::Append | Self::Delete => {
-                matches!(model, Model::Register | Model::KeyValue)
-            }
-            Self::Acquire | Self::Release => model == Model::Mutex,
-            Self::Enqueue | Self::Dequeue => model == Model::Queue,
-            Self::Add | Self::Remove | Self::Contains => model == Model::Set,
-            Self::Txn => model == Model::MultiRegister,
+            Self::Read => &[Register, KeyValue, Set, Counter],
+            Self::Write | Self::Cas | Self::Append | Self::Delete => &[Register, KeyValue],
+            Self::Acquire | Self::Release => &[Mutex],
+            Self::Enqueue | Self::Dequeue | Self::Drain => &[Queue],
+            Self::Add => &[Set, Counter],
+            Self::Remove | Self::Contains => &[Set],
+            Self::Txn => &[MultiRegister],
+            Self::Increment | Self::Decrement => &[Counter],
         }
     }
 
     /// Whether what it returns is an answer, and not what it was called with.
     pub fn answers(self) -> bool {
-        matches!(self, Self::Read | Self::Dequeue | Self::Contains)
+        matches!(
+            self,
+            Self::Read | Self::Dequeue | Self::Contains | Self::Drain
+        )
+    }
+
+    /// Whether it is invoked without a value.
+    pub fn has_no_argument(self) -> bool {
+        use Function::{Acquire, Delete, Dequeue, Drain, Read, Release};
+        matches!(self, Read | Delete | Dequeue | Drain | Acquire | Release)
     }
 }

@@ -5,10 +5,16 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::fmt;
 
+use serde::Deserialize;
+use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::history::values::{ABSENT, Form, Val, Values};
+use crate::history::input::edn::Edn;
+
+/// The most fields that an operation may have. Fields are looked up by linear search.
+const FIELDS_MAX: usize = 1000;
 
 /// How deep values may be nested.
 const DEEPEST: usize = 64;
@@ -17,120 +23,126 @@ const DEEPEST: usize = 64;
 /// gigabyte.
 const EXPONENT_MAX: usize = 1000;
 
-/// A value.
-pub enum Json<'a> {
-    /// `null`.
-    Null,
-    /// A string.
-    Text(Cow<'a, str>),
-    /// A list.
-    List(Vec<Json<'a>>),
-    /// The canonical text of anything else.
-    Other(Cow<'a, str>),
+/// Converts well-formed JSON text to a value.
+///
+/// # Errors
+/// The value is nested too deeply, or a number has a huge exponent.
+pub fn value(text: &str) -> Result<Edn, String> {
+    nested(text, 0)
 }
 
-impl<'a> Json<'a> {
-    /// Reads a value that is known to be well-formed.
-    ///
-    /// # Errors
-    /// What cannot be compared.
-    pub fn read(text: &'a str) -> Result<Self, String> {
-        Self::nested(text, 0)
+fn nested(text: &str, depth: usize) -> Result<Edn, String> {
+    if depth > DEEPEST {
+        return Err(format!("values are nested deeper than {DEEPEST}"));
+    }
+    let wrong = |error: serde_json::Error| error.to_string();
+    Ok(match text.as_bytes().first() {
+        Some(b'n') => Edn::Nil,
+        Some(b't' | b'f') => Edn::Other(text.into()),
+        Some(b'"') => Edn::Text(serde_json::from_str(text).map_err(wrong)?),
+        Some(b'[') => {
+            let items: Vec<&RawValue> = serde_json::from_str(text).map_err(wrong)?;
+            let items = items.into_iter().map(|item| nested(item.get(), depth + 1));
+            Edn::List(items.collect::<Result<_, _>>()?)
+        }
+        Some(b'{') => {
+            let fields: BTreeMap<String, &RawValue> = serde_json::from_str(text).map_err(wrong)?;
+            let mut out = String::from("{");
+            for (at, (name, value)) in fields.iter().enumerate() {
+                if at > 0 {
+                    out.push(',');
+                }
+                out.push_str(&serde_json::Value::from(name.as_str()).to_string());
+                out.push(':');
+                nested(value.get(), depth + 1)?.write(&mut out);
+            }
+            out.push('}');
+            Edn::Other(out)
+        }
+        _ => match number(text)?.into_owned() {
+            fraction if fraction.contains('.') => Edn::Other(fraction),
+            whole => Edn::Whole(whole),
+        },
+    })
+}
+
+/// A JSON object whose fields have not been converted yet.
+pub struct Object<'a>(Vec<(Cow<'a, str>, &'a RawValue)>);
+
+impl<'a> Object<'a> {
+    /// Parses an object. A duplicate field is an error.
+    pub fn parse(text: &'a str) -> Result<Self, String> {
+        serde_json::from_str(text).map_err(|error| describe(&error))
     }
 
-    fn nested(text: &'a str, depth: usize) -> Result<Self, String> {
-        if depth > DEEPEST {
-            return Err(format!("values are nested deeper than {DEEPEST}"));
-        }
-        let wrong = |error: serde_json::Error| error.to_string();
-        Ok(match text.as_bytes().first() {
-            Some(b'n') => Self::Null,
-            Some(b't' | b'f') => Self::Other(text.into()),
-            Some(b'"') => {
-                let inside = text
-                    .get(1..text.len() - 1)
-                    .filter(|inside| !inside.contains('\\'));
-                Self::Text(match inside {
-                    Some(inside) => inside.into(),
-                    None => serde_json::from_str::<String>(text).map_err(wrong)?.into(),
-                })
-            }
-            Some(b'[') => {
-                let items: Vec<&RawValue> = serde_json::from_str(text).map_err(wrong)?;
-                Self::List(
-                    items
-                        .into_iter()
-                        .map(|item| Self::nested(item.get(), depth + 1))
-                        .collect::<Result<_, _>>()?,
-                )
-            }
-            Some(b'{') => {
-                let fields: BTreeMap<String, &RawValue> =
-                    serde_json::from_str(text).map_err(wrong)?;
-                let mut out = String::from("{");
-                for (at, (name, value)) in fields.iter().enumerate() {
-                    if at > 0 {
-                        out.push(',');
-                    }
-                    out.push_str(&serde_json::Value::from(name.as_str()).to_string());
-                    out.push(':');
-                    Self::nested(value.get(), depth + 1)?.write(&mut out);
-                }
-                out.push('}');
-                Self::Other(out.into())
-            }
-            _ => Self::Other(number(text)?),
+    /// The name and the JSON text of each field.
+    pub fn fields(&self) -> impl Iterator<Item = (&str, &'a str)> {
+        self.0.iter().map(|(name, raw)| (&**name, raw.get()))
+    }
+
+    /// The JSON text of the first of `names` that is present. Case and underscores are ignored, so
+    /// `"clientid"` finds `ClientId` and `client_id`.
+    pub fn find(&self, names: &[&str]) -> Option<&'a str> {
+        names.iter().find_map(|wanted| {
+            let found = self.fields().find(|(name, _)| {
+                let letters = name.bytes().filter(|byte| *byte != b'_');
+                letters
+                    .map(|byte| byte.to_ascii_lowercase())
+                    .eq(wanted.bytes())
+            });
+            found.map(|(_, text)| text)
         })
     }
 
-    /// The number of the value.
-    pub fn intern(&self, values: &mut Values) -> Val {
-        match self {
-            Self::Null => ABSENT,
-            Self::Text(text) => values.text(text.as_bytes()),
-            Self::Other(text) => values.intern(Form::Other, text.as_bytes()),
-            Self::List(_) => {
-                let mut text = String::new();
-                self.write(&mut text);
-                values.intern(Form::Other, text.as_bytes())
-            }
-        }
+    /// Like [`Object::find`], but converts the field.
+    pub fn find_value(&self, names: &[&str]) -> Result<Option<Edn>, String> {
+        self.find(names).map(value).transpose()
+    }
+}
+
+impl<'de> Deserialize<'de> for Object<'de> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(Object(Vec::with_capacity(8)))
+    }
+}
+
+impl<'de> Visitor<'de> for Object<'de> {
+    type Value = Self;
+
+    fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("an operation as a JSON object")
     }
 
-    /// The number of the value; one can look into it if it is a list.
-    pub fn intern_list(&self, values: &mut Values) -> Val {
-        let Self::List(members) = self else {
-            return self.intern(values);
-        };
-        let members: Vec<Val> = members
-            .iter()
-            .map(|member| member.intern_list(values))
-            .collect();
-        values.list(&members)
-    }
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        #[derive(Deserialize)]
+        struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
-    fn write(&self, out: &mut String) {
-        match self {
-            Self::Null => out.push_str("null"),
-            Self::Text(text) => out.push_str(&serde_json::Value::from(&**text).to_string()),
-            Self::Other(text) => out.push_str(text),
-            Self::List(list) => {
-                out.push('[');
-                for (at, item) in list.iter().enumerate() {
-                    if at > 0 {
-                        out.push(',');
-                    }
-                    item.write(out);
-                }
-                out.push(']');
+        while let Some((Name(name), raw)) = map.next_entry()? {
+            if self.0.len() == FIELDS_MAX {
+                return Err(A::Error::custom(format!("more than {FIELDS_MAX} fields")));
             }
+            if self.0.iter().any(|(known, _)| *known == name) {
+                return Err(A::Error::custom(format!("duplicate field `{name}`")));
+            }
+            self.0.push((name, raw));
         }
+        Ok(self)
+    }
+}
+
+/// The message of `error` without its line, which counts from the start of one value.
+pub fn describe(error: &serde_json::Error) -> String {
+    let message = error.to_string();
+    let end = message.rfind(" at line ").unwrap_or(message.len());
+    match error.line() {
+        0 | 1 => format!("{} (column {})", &message[..end], error.column()),
+        line => format!("{} ({} lines further down)", &message[..end], line - 1),
     }
 }
 
 /// A number in decimal digits without an exponent and without zeros that say nothing: exact, as
 /// JSON's numbers are.
-fn number(text: &str) -> Result<Cow<'_, str>, String> {
+pub fn number(text: &str) -> Result<Cow<'_, str>, String> {
     let (minus, unsigned) = text
         .strip_prefix('-')
         .map_or(("", text), |unsigned| ("-", unsigned));
@@ -177,9 +189,7 @@ mod tests {
     use super::*;
 
     fn canonical(text: &str) -> String {
-        let mut out = String::new();
-        Json::read(text).expect("a value").write(&mut out);
-        out
+        value(text).expect("a value").canonical()
     }
 
     #[test]
@@ -202,7 +212,7 @@ mod tests {
         ] {
             assert_eq!(canonical(written), number, "{written}");
         }
-        assert!(Json::read("1e999999999999").is_err() && Json::read("1e-1001").is_err());
+        assert!(value("1e999999999999").is_err() && value("1e-1001").is_err());
     }
 
     #[test]
@@ -212,6 +222,6 @@ mod tests {
             canonical(r#"{"a":"A","b":[1,null]}"#)
         );
         assert_ne!(canonical("\"7\""), canonical("7"));
-        assert!(Json::read(&("[".repeat(100_000) + &"]".repeat(100_000))).is_err());
+        assert!(value(&("[".repeat(100_000) + &"]".repeat(100_000))).is_err());
     }
 }

@@ -31,6 +31,65 @@ impl Model {
     /// Its name on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
+        DataType::of(self).name()
+    }
+
+    /// What its operations are called, for messages.
+    #[must_use]
+    pub const fn functions(self) -> &'static str {
+        DataType::of(self).functions()
+    }
+}
+
+/// The data type that a history operates on: any [`Model`], or one that `Model` cannot list because
+/// it is exhaustive.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum DataType {
+    /// One register.
+    Register,
+    /// A register for every key.
+    KeyValue,
+    /// A lock.
+    Mutex,
+    /// A set.
+    Set,
+    /// A FIFO queue.
+    Queue,
+    /// Registers under read-write transactions.
+    MultiRegister,
+    /// An integer that clients add to and read.
+    Counter,
+}
+
+impl DataType {
+    /// Every data type.
+    pub const ALL: &[Self] = &[
+        Self::Register,
+        Self::KeyValue,
+        Self::Mutex,
+        Self::Set,
+        Self::Queue,
+        Self::MultiRegister,
+        Self::Counter,
+    ];
+
+    /// The data type of `model`.
+    #[must_use]
+    pub const fn of(model: Model) -> Self {
+        match model {
+            Model::Register => Self::Register,
+            Model::KeyValue => Self::KeyValue,
+            Model::Mutex => Self::Mutex,
+            Model::Set => Self::Set,
+            Model::Queue => Self::Queue,
+            Model::MultiRegister => Self::MultiRegister,
+        }
+    }
+
+    /// The value of `--model` that selects it.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Register => "register",
             Self::KeyValue => "kv",
@@ -38,18 +97,20 @@ impl Model {
             Self::Set => "set",
             Self::Queue => "queue",
             Self::MultiRegister => "multi-register",
+            Self::Counter => "counter",
         }
     }
 
-    /// What its operations are called, for messages.
+    /// The names of its operations, for messages.
     #[must_use]
     pub const fn functions(self) -> &'static str {
         match self {
             Self::Register | Self::KeyValue => "read, write, cas, append or delete",
             Self::Mutex => "acquire or release",
             Self::Set => "add, remove, contains or read",
-            Self::Queue => "enqueue or dequeue",
+            Self::Queue => "enqueue, dequeue or drain",
             Self::MultiRegister => "txn",
+            Self::Counter => "add, incr, decr or read",
         }
     }
 }

@@ -3,9 +3,27 @@
 //! read.
 
 use crate::history::input::convention::Nil;
+use crate::history::input::edn::Edn;
 use crate::history::values::{ABSENT, Val, Values};
 
 const EXPECTED: &str = "the value of a txn is a list of [read key value] and [write key value]";
+
+/// The error for a history of Elle's list-append workload.
+pub const LIST_APPEND: &str = "this is a transactional list-append history, as Elle's workloads \
+    write it. It needs a checker of isolation levels, and `check-history` is not one. Use Elle \
+    (https://github.com/jepsen-io/elle), for example `elle-cli --model list-append FILE`";
+
+/// Whether `value` is a transaction with an `[:append key element]` step.
+pub fn is_list_append(value: &Edn) -> bool {
+    let appends = |step: &Edn| matches!(step, Edn::List(step) if step.len() == 3 && step[0].name() == Some("append"));
+    matches!(value, Edn::List(steps) if steps.iter().any(appends))
+}
+
+/// Whether `value` is a transaction of reads and writes.
+pub fn is_read_write(value: &Edn) -> bool {
+    let accesses = |step: &Edn| matches!(step, Edn::List(step) if step.len() == 3 && matches!(step[0].name(), Some("r" | "w" | "read" | "write")));
+    matches!(value, Edn::List(steps) if !steps.is_empty() && steps.iter().all(accesses))
+}
 
 /// A part of a transaction, as it is written.
 struct Written {

@@ -14,15 +14,12 @@ pub fn operation(history: &History, number: u32) -> Value {
     let operation = &history.operations[number as usize];
     let json = |value| history.values.json(value);
     let mut object = Map::new();
-    object.insert(
-        "process".into(),
-        history
-            .processes
-            .get(operation.process as usize)
-            .copied()
-            .unwrap_or_default()
-            .into(),
-    );
+    let process = history.processes.get(operation.process as usize);
+    let process = match history.values.process_name(operation.process) {
+        Some(name) => name.into(),
+        None => process.copied().unwrap_or_default().into(),
+    };
+    object.insert("process".into(), process);
     let answered = match operation.outcome {
         Outcome::Ok(value) => json(value),
         _ => Value::Null,

@@ -70,11 +70,7 @@ pub fn action(history: &History, operation: &Recorded) -> String {
 #[must_use]
 pub fn line(history: &History, number: u32) -> String {
     let operation = &history.operations[number as usize];
-    let process = history
-        .processes
-        .get(operation.process as usize)
-        .copied()
-        .unwrap_or_default();
+    let process = history.process_name(operation.process);
     let end = if operation.outcome == Outcome::Unknown {
         "…".to_string()
     } else {

@@ -1,0 +1,232 @@
+//! Builds a history from parsed events, and chooses its conventions.
+
+use crate::history::input::convention::{Conventions, Wanted};
+use crate::history::input::edn::Edn;
+use crate::history::input::error::InputError;
+use crate::history::input::event::{Event, Parsed};
+use crate::history::input::loaded::LoadedHistory;
+use crate::history::input::model::DataType;
+use crate::history::input::outcome::Reading;
+use crate::history::input::pairing::Pairing;
+use crate::history::input::timeline::ProcessOrder;
+use crate::history::input::tuples::{Layout, TupleDetector};
+use crate::history::input::{drain, strings, transaction};
+use crate::history::recorded::{History, Outcome};
+use crate::history::values::ABSENT;
+
+/// Reading stops after this many errors.
+const ERRORS_MAX: usize = 20;
+
+/// The same message is reported for at most this many lines.
+const REPEATS_MAX: usize = 3;
+
+const EXPECTED: &str = "lines such as `{\"process\": 0, \"type\": \"invoke\", \"f\": \"read\"}`, \
+    `{:process 0, :type :invoke, :f :read}` or `0 :invoke :read nil`";
+
+/// Collects events and errors.
+pub struct HistoryBuilder {
+    data_type: DataType,
+    detector: TupleDetector,
+    pairing: Pairing,
+    /// The order of the first operation; all others must agree.
+    order: Option<ProcessOrder>,
+    has_nemesis: bool,
+    errors: Vec<InputError>,
+    warnings: Vec<String>,
+}
+
+impl HistoryBuilder {
+    pub fn new(data_type: DataType) -> Self {
+        Self {
+            data_type,
+            detector: TupleDetector::default(),
+            pairing: Pairing::new(data_type),
+            order: None,
+            has_nemesis: false,
+            errors: Vec::new(),
+            warnings: Vec::new(),
+        }
+    }
+
+    /// Adds a warning, unless it was added before.
+    pub fn warn(&mut self, warning: String) {
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+        }
+    }
+
+    /// Whether any event so far has a time.
+    pub fn has_times(&self) -> bool {
+        self.pairing.timeline.has_times()
+    }
+
+    /// Takes the result of parsing a line. An error is returned only when reading should stop.
+    pub fn add(&mut self, line: u32, parsed: Result<Parsed, String>) -> Result<(), InputError> {
+        match parsed {
+            Ok(Parsed::Event(event)) => self.add_event(event, ProcessOrder::Sequential),
+            Ok(Parsed::Nemesis) => self.has_nemesis = true,
+            Ok(Parsed::Other) => {}
+            Ok(Parsed::ListAppend) => return Err(InputError::at(line, transaction::LIST_APPEND)),
+            Err(message) => {
+                let same = |error: &&InputError| matches!(error, InputError::Line { message: known, .. } if *known == message);
+                if self.errors.iter().filter(same).count() < REPEATS_MAX {
+                    self.errors.push(InputError::at(line, message));
+                }
+            }
+        }
+        if self.errors.len() >= ERRORS_MAX {
+            self.take_errors()?;
+        }
+        Ok(())
+    }
+
+    /// Takes an operation that was recorded whole, as Porcupine's are.
+    pub fn add_operation(&mut self, events: [Event; 2]) {
+        for event in events {
+            self.add_event(event, ProcessOrder::Unordered);
+        }
+    }
+
+    fn add_event(&mut self, event: Event, order: ProcessOrder) {
+        // After an error an event is missing, so pairing would only report its consequences.
+        if !self.errors.is_empty() {
+            return;
+        }
+        if *self.order.get_or_insert(order) != order {
+            let message =
+                "the history mixes Porcupine's call/return operations with Jepsen's events";
+            self.errors.push(InputError::at(event.line, message));
+            return;
+        }
+        self.pairing.order = order;
+        self.detector.push(event, self.data_type);
+        self.pair_released();
+    }
+
+    fn pair_released(&mut self) {
+        for (event, layout) in self.detector.release() {
+            let line = event.line;
+            if let Err(message) = self.pairing.add(event, layout) {
+                self.errors.push(InputError::at(line, message));
+                return;
+            }
+        }
+    }
+
+    /// Returns the errors so far, if there are any.
+    pub fn take_errors(&mut self) -> Result<(), InputError> {
+        InputError::all(std::mem::take(&mut self.errors))
+    }
+
+    /// Pairs the events that are still held back.
+    pub fn flush(&mut self) -> Result<(), InputError> {
+        self.take_errors()?;
+        self.detector.finish();
+        self.pair_released();
+        self.take_errors()
+    }
+
+    /// The operations so far.
+    pub fn history(&self) -> &History {
+        &self.pairing.history
+    }
+
+    /// Completes the history after [`flush`](Self::flush). An operation without a completion has an
+    /// unknown outcome.
+    pub fn finish(
+        mut self,
+        wanted: &Wanted,
+        initial: Option<&Edn>,
+    ) -> Result<LoadedHistory, InputError> {
+        let Pairing {
+            mut history,
+            timeline,
+            order,
+            mut ambiguous,
+            drains,
+            is_store,
+            ..
+        } = self.pairing;
+        if history.operations.is_empty() && !self.has_nemesis {
+            return Err(InputError::Empty { expected: EXPECTED });
+        }
+        self.warnings.extend(timeline.assign(&mut history, order)?);
+        let is_answer = |outcome| !matches!(outcome, Outcome::Fail | Outcome::Unknown);
+        let refused = ambiguous
+            .iter()
+            .filter(|(index, _)| !is_answer(history.operations[*index].outcome));
+        let answered = refused.count()
+            + history
+                .operations
+                .iter()
+                .filter(|operation| is_answer(operation.outcome))
+                .count();
+        if !drains.is_empty() {
+            let indices = drain::expand(&mut history, &drains);
+            for (index, _) in &mut ambiguous {
+                *index = indices[*index];
+            }
+        }
+        let zero = Edn::Whole("0".into());
+        let start = initial.or((self.data_type == DataType::Counter).then_some(&zero));
+        history.initial = start.map_or(ABSENT, |start| start.intern(&mut history.values));
+        strings::check_appends(&history)?;
+
+        let is_store =
+            is_store && matches!(self.data_type, DataType::Register | DataType::KeyValue);
+        if is_store
+            && initial != Some(&Edn::Nil)
+            && equate_nil_with_empty(&mut history, &mut ambiguous)
+            && initial.is_none()
+        {
+            self.warnings.push(
+                "the history uses get or put with keys, so a missing key and \"\" count as equal, \
+                 as in Porcupine's key-value model; pass `--initial nil` to tell them apart, or \
+                 `--initial '\"\"'` to confirm"
+                    .into(),
+            );
+        }
+        let is_jepsen_test = self.has_nemesis || self.detector.layout() == Some(Layout::Tuples);
+        let follows_knossos = is_jepsen_test && !is_store && self.data_type != DataType::Queue;
+        let conventions = if follows_knossos {
+            Conventions::EDN
+        } else {
+            Conventions::SYNOD
+        }
+        .with(wanted);
+
+        history.values.seal();
+        history.operations.shrink_to_fit();
+        let mut loaded = LoadedHistory {
+            history,
+            data_type: self.data_type,
+            conventions,
+            warnings: self.warnings,
+            answered,
+            ambiguous,
+        };
+        loaded.reinterpret(conventions);
+        Ok(loaded)
+    }
+}
+
+/// Replaces nil by the empty string, if the history mentions that string. Returns whether it does.
+fn equate_nil_with_empty(history: &mut History, ambiguous: &mut [(usize, Reading)]) -> bool {
+    let Some(empty) = strings::empty_string(history) else {
+        return false;
+    };
+    if history.initial == ABSENT {
+        history.initial = empty;
+    }
+    for operation in &mut history.operations {
+        operation.asked = strings::ask_without_nil(operation.asked, empty);
+        operation.outcome = strings::observe_without_nil(operation.asked, operation.outcome, empty);
+    }
+    for (index, reading) in ambiguous {
+        if let Reading::Nil(outcomes) | Reading::FailedCas(outcomes) = reading {
+            let asked = history.operations[*index].asked;
+            *outcomes = outcomes.map(|outcome| strings::observe_without_nil(asked, outcome, empty));
+        }
+    }
+    true
+}

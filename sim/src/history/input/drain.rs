@@ -1,0 +1,72 @@
+//! Expands the `:drain` operations of Jepsen's queue workloads into dequeues.
+//!
+//! A drain dequeues until the queue is empty. It is not atomic: its dequeues take effect one after
+//! another, anywhere within its interval. See [`History::continues_drain`].
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::history::recorded::{Asked, History, Outcome, Recorded};
+use crate::history::values::{ABSENT, Val};
+
+/// Expands the operations whose indices are in `drains`. Returns the new index of every operation.
+pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
+    let mut left = left_in_queues(history, drains);
+    // A crashed drain may have dequeued everything that is left. The earliest one can stand in for
+    // all others, because it never ends.
+    let mut earliest_crashed: BTreeMap<u32, (u64, usize)> = BTreeMap::new();
+    for &at in drains {
+        let drain = &history.operations[at];
+        if drain.outcome == Outcome::Unknown {
+            let earliest = earliest_crashed
+                .entry(drain.key)
+                .or_insert((drain.call, at));
+            *earliest = (*earliest).min((drain.call, at));
+        }
+    }
+    let mut indices = Vec::with_capacity(history.operations.len());
+    for (at, operation) in std::mem::take(&mut history.operations)
+        .into_iter()
+        .enumerate()
+    {
+        indices.push(history.operations.len());
+        match operation.outcome {
+            Outcome::Ok(list) if drains.contains(&at) => {
+                let items = history.values.members(list).unwrap_or_default();
+                let dequeue = |item: &Val| Recorded {
+                    outcome: Outcome::Ok(*item),
+                    ..operation
+                };
+                history
+                    .operations
+                    .extend(items.iter().chain([&ABSENT]).map(dequeue));
+            }
+            _ if earliest_crashed.get(&operation.key) == Some(&(operation.call, at)) => {
+                let count = left.remove(&operation.key).unwrap_or(0).max(1);
+                history
+                    .operations
+                    .extend(std::iter::repeat_n(operation, count));
+            }
+            _ => history.operations.push(operation),
+        }
+    }
+    indices
+}
+
+/// For each key, how many values may have been enqueued and were not seen to be dequeued.
+fn left_in_queues(history: &History, drains: &BTreeSet<usize>) -> BTreeMap<u32, usize> {
+    let mut balance: BTreeMap<u32, [usize; 2]> = BTreeMap::new();
+    for (at, operation) in history.operations.iter().enumerate() {
+        let [enqueued, dequeued] = balance.entry(operation.key).or_default();
+        match (operation.asked, operation.outcome) {
+            (Asked::Enqueue(_), Outcome::Ok(_) | Outcome::Unknown) => *enqueued += 1,
+            (_, Outcome::Ok(list)) if drains.contains(&at) => {
+                *dequeued += history.values.members(list).map_or(0, <[Val]>::len);
+            }
+            (Asked::Dequeue, Outcome::Ok(value)) if value != ABSENT => *dequeued += 1,
+            _ => {}
+        }
+    }
+    let left =
+        |(key, [enqueued, dequeued]): (u32, [usize; 2])| (key, enqueued.saturating_sub(dequeued));
+    balance.into_iter().map(left).collect()
+}

@@ -1,0 +1,53 @@
+//! A history that has been read, with the conventions under which it is interpreted.
+
+use crate::history::input::convention::{Conventions, FailedCas, Nil};
+use crate::history::input::model::DataType;
+use crate::history::input::outcome::Reading;
+use crate::history::recorded::{History, Outcome};
+
+/// A history, and how its words were taken.
+#[derive(Clone, Debug)]
+pub struct Input {
+    /// The history.
+    pub history: History,
+    /// What its words were taken to mean.
+    pub conventions: Conventions,
+}
+
+/// A history that can be reinterpreted under other conventions.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct LoadedHistory {
+    /// The operations, under [`LoadedHistory::conventions`].
+    pub history: History,
+    /// The data type that the operations are on.
+    pub data_type: DataType,
+    /// The conventions in effect.
+    pub conventions: Conventions,
+    /// What the reader ignored or guessed, for the user.
+    pub warnings: Vec<String>,
+    /// How many operations succeeded, or were a cas that failed without an error. A history without
+    /// any has no observation to check.
+    pub answered: usize,
+    pub(super) ambiguous: Vec<(usize, Reading)>,
+}
+
+impl LoadedHistory {
+    /// Reinterprets the history under `conventions`. Returns how many operations changed.
+    pub fn reinterpret(&mut self, conventions: Conventions) -> usize {
+        self.conventions = conventions;
+        let mut changed = 0;
+        for &(index, reading) in &self.ambiguous {
+            let outcome: Outcome = match (reading, conventions.nil, conventions.failed_cas) {
+                (Reading::Certain(outcome), ..)
+                | (Reading::Nil([outcome, _]), Nil::Absent, _)
+                | (Reading::Nil([_, outcome]), Nil::Unknown, _)
+                | (Reading::FailedCas([outcome, _]), _, FailedCas::Mismatch)
+                | (Reading::FailedCas([_, outcome]), _, FailedCas::NoEffect) => outcome,
+            };
+            let previous = std::mem::replace(&mut self.history.operations[index].outcome, outcome);
+            changed += usize::from(previous != outcome);
+        }
+        changed
+    }
+}

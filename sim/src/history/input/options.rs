@@ -1,0 +1,45 @@
+//! Settings for reading a history.
+
+use crate::history::input::convention::Wanted;
+use crate::history::input::format::Format;
+use crate::history::input::model::DataType;
+
+/// Where the time of an event in a JSON or EDN map comes from.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum TimeField {
+    /// The field `time` if the events have it, else the order of the lines.
+    #[default]
+    Default,
+    /// The field of this name, which the events must have.
+    Named(String),
+    /// The order of the lines.
+    LineOrder,
+}
+
+/// How a history is read.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ReadOptions {
+    /// The data type that the operations are on.
+    pub data_type: DataType,
+    /// The file format.
+    pub format: Format,
+    /// Overrides of the default conventions.
+    pub wanted: Wanted,
+    /// Where times come from.
+    pub time_field: TimeField,
+}
+
+impl ReadOptions {
+    /// The defaults for a history of `data_type`.
+    #[must_use]
+    pub fn new(data_type: DataType) -> Self {
+        Self {
+            data_type,
+            format: Format::Auto,
+            wanted: Wanted::default(),
+            time_field: TimeField::Default,
+        }
+    }
+}

@@ -1,0 +1,331 @@
+//! Reads history files: detects the syntax, runs its parser and feeds the builder.
+
+use std::io::BufRead;
+
+use serde_json::value::RawValue;
+
+use crate::history::input::builder::HistoryBuilder;
+use crate::history::input::edn::{self, Edn};
+use crate::history::input::error::InputError;
+use crate::history::input::etcd::{self, EtcdOperation, Projection};
+use crate::history::input::event::{Parsed, ProcessId};
+use crate::history::input::format::Syntax;
+use crate::history::input::json::{self, Object};
+use crate::history::input::json_stream::JsonSplitter;
+use crate::history::input::loaded::LoadedHistory;
+use crate::history::input::log_line;
+use crate::history::input::model::DataType;
+use crate::history::input::operation_map::{self, Fields};
+use crate::history::input::options::{ReadOptions, TimeField};
+use crate::history::input::porcupine::{self, Interval};
+use crate::history::input::text::{Line, Lines, TEXT_MAX_BYTES};
+use crate::history::recorded::Outcome;
+
+/// The fields under which a JSON document may hold its array of operations.
+const WRAPPER_FIELDS: &[&str] = &["history", "operations", "ops", "events"];
+
+/// Reads one history from one or more files.
+///
+/// ```
+/// use synod_sim::history::input::{DataType, HistoryReader, ReadOptions};
+///
+/// let mut reader = HistoryReader::new(ReadOptions::new(DataType::Counter));
+/// reader.read(&b"0 :invoke :add 2\n0 :ok :add 2\n"[..])?;
+/// assert_eq!(reader.finish()?.history.operations.len(), 1);
+/// # Ok::<(), synod_sim::history::input::InputError>(())
+/// ```
+pub struct HistoryReader {
+    options: ReadOptions,
+    builder: HistoryBuilder,
+    syntax: Syntax,
+    /// The name that is put before the client ids of the current file.
+    client_prefix: Option<String>,
+    etcd: Vec<EtcdOperation>,
+    has_seen_map: bool,
+}
+
+impl HistoryReader {
+    /// A reader that has read nothing.
+    #[must_use]
+    pub fn new(options: ReadOptions) -> Self {
+        Self {
+            builder: HistoryBuilder::new(options.data_type),
+            options,
+            syntax: Syntax::Json,
+            client_prefix: None,
+            etcd: Vec::new(),
+            has_seen_map: false,
+        }
+    }
+
+    /// Reads a file to its end.
+    ///
+    /// # Errors
+    /// Up to 20 malformed lines, the first event that contradicts earlier ones, or an I/O error.
+    pub fn read(&mut self, input: impl BufRead) -> Result<(), InputError> {
+        let mut lines = Lines::new(input)?;
+        self.syntax = self.options.format.detect(&mut lines)?;
+        match self.syntax {
+            Syntax::Json => self.read_json(&mut lines),
+            Syntax::Edn => self.read_edn(&mut lines),
+            Syntax::Log => self.read_log(&mut lines),
+        }?;
+        self.builder.take_errors()
+    }
+
+    /// Reads one of several files of Porcupine operations. Its processes are called `name/ID`, which
+    /// tells the user what file a line number refers to.
+    ///
+    /// # Errors
+    /// As for [`HistoryReader::read`].
+    pub fn read_client(&mut self, name: &str, input: impl BufRead) -> Result<(), InputError> {
+        self.client_prefix = Some(name.into());
+        let result = self.read(input);
+        self.client_prefix = None;
+        result
+    }
+
+    /// Returns the history of all files that were read.
+    ///
+    /// # Errors
+    /// There is no operation, times or values contradict each other, or an option does not fit.
+    pub fn finish(mut self) -> Result<LoadedHistory, InputError> {
+        let initial = self.initial()?;
+        if !self.etcd.is_empty() {
+            let projection = Projection::new(&self.etcd);
+            for events in self
+                .etcd
+                .iter()
+                .flat_map(|operation| projection.events(operation))
+            {
+                self.builder.add_operation(events);
+            }
+            self.builder.warn(etcd::LIMITS.into());
+        }
+        self.builder.flush()?;
+        let operations = &self.builder.history().operations;
+        if let (TimeField::Named(name), Some(first)) =
+            (&self.options.time_field, operations.first())
+            && !(self.has_seen_map && self.builder.has_times())
+        {
+            let message = format!("the operation has no field `{name}`, which --time-field names");
+            return Err(InputError::at(first.lines[0], message));
+        }
+        // Jepsen completes every operation, if only with `:info`.
+        let pending = operations
+            .iter()
+            .find(|operation| operation.outcome == Outcome::Unknown && operation.lines[1] == 0);
+        if let (Syntax::Log, Some(pending)) = (self.syntax, pending) {
+            self.builder.warn(format!(
+                "the operation of line {} never completes, so the log may be truncated; every \
+                 operation without a completion counts as having an unknown outcome",
+                pending.lines[0]
+            ));
+        }
+        self.builder.finish(&self.options.wanted, initial.as_ref())
+    }
+
+    /// Parses `--initial` in the syntax of the history.
+    fn initial(&self) -> Result<Option<Edn>, InputError> {
+        let Some(text) = &self.options.wanted.initial else {
+            return Ok(None);
+        };
+        let value = if matches!(text.trim(), "nil" | "null") {
+            Ok(Edn::Nil)
+        } else if self.syntax == Syntax::Json {
+            let raw =
+                serde_json::from_str::<&RawValue>(text).map_err(|error| json::describe(&error));
+            raw.and_then(|raw| json::value(raw.get()))
+        } else {
+            let mut reader = edn::Reader::new(text, 1);
+            match (reader.next(), reader.next()) {
+                (Ok(Some((_, value))), Ok(None)) => Ok(value),
+                (Err(message), _) => Err(message),
+                _ => Err("expected one value as the history writes them".into()),
+            }
+        };
+        let value = value.and_then(|value| match self.options.data_type {
+            empty @ (DataType::Set | DataType::Queue) => {
+                Err(format!("a {} is empty at the start", empty.name()))
+            }
+            DataType::Counter if value.as_integer::<i64>().is_none() => {
+                Err("a counter holds a 64-bit integer".into())
+            }
+            _ => Ok(Some(value)),
+        });
+        value.map_err(|message| InputError::Initial {
+            value: text.clone(),
+            message,
+        })
+    }
+
+    fn read_log(&mut self, lines: &mut Lines<'_>) -> Result<(), InputError> {
+        while let Some(line) = lines.next()? {
+            let parsed = log_line::parse(&line, self.options.data_type);
+            let is_closed = matches!(parsed, Ok(Parsed::Event(_)))
+                && line.text.ends_with([']', '}', '"', ' ', '\t']);
+            if !line.terminated && !is_closed && !line.is_blank_or_comment() {
+                self.builder.warn(format!(
+                    "line {} has no line end, so it may be cut off: {:?}",
+                    line.number,
+                    format!("{:.200}", line.text)
+                ));
+            }
+            self.builder.add(line.number, parsed)?;
+        }
+        Ok(())
+    }
+
+    /// Reads maps that follow each other or form one list.
+    fn read_edn(&mut self, lines: &mut Lines<'_>) -> Result<(), InputError> {
+        let mut text = String::new();
+        while let Some(line) = lines.next()? {
+            if (text.len() + line.text.len()) as u64 >= TEXT_MAX_BYTES {
+                let message = format!(
+                    "the history has {TEXT_MAX_BYTES} bytes or more; convert it to JSON lines"
+                );
+                return Err(InputError::at(line.number, message));
+            }
+            text.push_str(&line.text);
+            text.extend(line.terminated.then_some('\n'));
+        }
+        let mut reader = edn::Reader::of_file(&text);
+        let mut list_end = reader
+            .enter()
+            .map_err(|message| InputError::at(reader.line, message))?;
+        let is_list = list_end.is_some();
+        loop {
+            let (line, form) = match next_form(&mut reader, &mut list_end) {
+                Ok(None) => return Ok(()),
+                Ok(Some(next)) => next,
+                Err(message) => return self.builder.add(reader.line, Err(message)),
+            };
+            if is_list && list_end.is_none() {
+                return self.builder.add(
+                    line,
+                    Err("something stands behind the list of operations".into()),
+                );
+            }
+            let parsed = match form.untagged() {
+                Edn::Map(_) => self.parse_map(line, &form),
+                _ => Err("expected an operation such as {:process 0, :type :invoke, :f :read, :value nil}".into()),
+            };
+            self.builder.add(line, parsed)?;
+        }
+    }
+
+    fn read_json(&mut self, lines: &mut Lines<'_>) -> Result<(), InputError> {
+        let (mut splitter, mut items) = (JsonSplitter::default(), Vec::new());
+        while let Some(line) = lines.next()? {
+            splitter.feed(&line, &mut items);
+            for (line, text) in items.drain(..) {
+                match text {
+                    Ok(text) => self.read_document(line, &text)?,
+                    Err(message) => self.builder.add(line, Err(message))?,
+                }
+            }
+        }
+        match splitter.finish() {
+            Some((line, Err(message))) => self.builder.add(line, Err(message)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Reads a top-level object: an operation, or a wrapper such as `{"history": [...]}`.
+    fn read_document(&mut self, line: u32, text: &str) -> Result<(), InputError> {
+        let object = Object::parse(text);
+        let array = object
+            .as_ref()
+            .ok()
+            .filter(|object| object.find(&["process", "input", "call"]).is_none());
+        let Some(array) = array
+            .and_then(|object| object.find(WRAPPER_FIELDS))
+            .filter(|array| array.starts_with('['))
+        else {
+            let parsed = object.and_then(|object| self.parse_object(line, &object));
+            return self.builder.add(line, parsed);
+        };
+        let before = &text[..array.as_ptr().addr() - text.as_ptr().addr()];
+        let skipped = u32::try_from(before.matches('\n').count()).unwrap_or(0);
+        let (mut splitter, mut items) = (JsonSplitter::default(), Vec::new());
+        for (number, text) in (line + skipped..).zip(array.lines()) {
+            splitter.feed(
+                &Line {
+                    number,
+                    text: text.into(),
+                    terminated: true,
+                },
+                &mut items,
+            );
+            for (line, text) in items.drain(..) {
+                let parsed = text.and_then(|text| self.parse_object(line, &Object::parse(&text)?));
+                self.builder.add(line, parsed)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn parse_object(&mut self, line: u32, object: &Object<'_>) -> Result<Parsed, String> {
+        if !Interval::is_in(object) {
+            return self.parse_map(line, object);
+        }
+        let mut interval = Interval::parse(line, object)?;
+        if let Some(prefix) = &self.client_prefix {
+            interval.client = ProcessId::Name(format!("{prefix}/{}", interval.client));
+        }
+        if EtcdOperation::is_in(object) {
+            if self.options.data_type != DataType::KeyValue {
+                return Err("this is a request to etcd; use `--model kv`".into());
+            }
+            self.etcd.push(EtcdOperation::parse(interval, object)?);
+            return Ok(Parsed::Other);
+        }
+        let operation = porcupine::parse(interval, object, self.options.data_type)?;
+        if operation.is_numbered {
+            self.builder.warn(
+                "numeric ops are read as 0 = get, 1 = put and 2 = append, as in Porcupine's \
+                 key-value example; write their names if yours differ"
+                    .into(),
+            );
+        }
+        self.builder.add_operation(operation.events);
+        Ok(Parsed::Other)
+    }
+
+    fn parse_map(&mut self, line: u32, map: &impl Fields) -> Result<Parsed, String> {
+        let time_field = match &self.options.time_field {
+            TimeField::Default => Some(operation_map::TIME),
+            TimeField::Named(name) => Some(name.as_str()),
+            TimeField::LineOrder => None,
+        };
+        let parsed = operation_map::parse(line, map, self.options.data_type, time_field)?;
+        if matches!(parsed, Parsed::Event(_))
+            && !std::mem::replace(&mut self.has_seen_map, true)
+            && self.options.time_field == TimeField::Default
+            && map.non_nil(operation_map::TIME)?.is_none()
+            && let Some(name) = operation_map::time_like_field(map)
+        {
+            self.builder.warn(format!(
+                "the field `{name}` is ignored and the order of the lines is used as the time; pass \
+                 `--time-field {name}` to use the field, or `--time-field none` to confirm"
+            ));
+        }
+        Ok(parsed)
+    }
+}
+
+/// Returns the next form. Clears `list_end` on leaving the enclosing list.
+fn next_form(
+    reader: &mut edn::Reader<'_>,
+    list_end: &mut Option<u8>,
+) -> Result<Option<(u32, Edn)>, String> {
+    if let Some(end) = *list_end
+        && reader.leave(end)?
+    {
+        *list_end = None;
+    }
+    match reader.next()? {
+        None if list_end.is_some() => Err("the list of operations does not end".into()),
+        next => Ok(next),
+    }
+}

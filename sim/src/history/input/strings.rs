@@ -1,0 +1,82 @@
+//! Whole-history rules for string values: appends, and stores in which a missing key reads as "".
+
+use crate::history::input::error::InputError;
+use crate::history::recorded::{Asked, History, Outcome, Recorded};
+use crate::history::values::{ABSENT, Form, Val};
+
+/// The values that an operation writes, expects or observes, each with its line.
+fn mentioned(operation: &Recorded) -> [(Val, u32); 3] {
+    let [first, second] = match operation.asked {
+        Asked::Write(value) | Asked::Append(value) => [value, ABSENT],
+        Asked::Cas { expected, new } => [expected, new],
+        _ => [ABSENT; 2],
+    };
+    let seen = match operation.outcome {
+        Outcome::Ok(value) | Outcome::Saw(value) => value,
+        _ => ABSENT,
+    };
+    let [call, ret] = operation.lines;
+    [(first, call), (second, call), (seen, ret)]
+}
+
+/// Checks that every key that is appended to holds only strings.
+pub fn check_appends(history: &History) -> Result<(), InputError> {
+    let mut first_append = vec![None; history.keys.len()];
+    for operation in &history.operations {
+        if matches!(operation.asked, Asked::Append(_)) {
+            first_append[operation.key as usize].get_or_insert(operation.lines[0]);
+        }
+    }
+    for operation in &history.operations {
+        let Some(first) = first_append[operation.key as usize] else {
+            continue;
+        };
+        if let Some((Form::Other, bytes)) = history.values.get(history.initial) {
+            return Err(InputError::Initial {
+                value: String::from_utf8_lossy(bytes).into_owned(),
+                message: "it is no string, and the history appends to it".into(),
+            });
+        }
+        for (value, line) in mentioned(operation) {
+            if matches!(history.values.get(value), Some((Form::Other, _))) {
+                let message =
+                    format!("the value is no string, but line {first} appends to this key");
+                return Err(InputError::at(line, message));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The empty string, if any operation mentions it.
+pub fn empty_string(history: &History) -> Option<Val> {
+    let mut values = history
+        .operations
+        .iter()
+        .flat_map(mentioned)
+        .map(|(value, _)| value);
+    values.find(|value| matches!(history.values.get(*value), Some((Form::Text, []))))
+}
+
+/// Replaces nil by `empty` in what an operation asks for.
+pub fn ask_without_nil(asked: Asked, empty: Val) -> Asked {
+    let filled = |value| if value == ABSENT { empty } else { value };
+    match asked {
+        Asked::Delete => Asked::Write(empty),
+        Asked::Write(value) => Asked::Write(filled(value)),
+        Asked::Cas { expected, new } => Asked::Cas {
+            expected: filled(expected),
+            new: filled(new),
+        },
+        other => other,
+    }
+}
+
+/// Replaces nil by `empty` in what an operation observed.
+pub fn observe_without_nil(asked: Asked, outcome: Outcome, empty: Val) -> Outcome {
+    match (asked, outcome) {
+        (Asked::Read, Outcome::Ok(ABSENT)) => Outcome::Ok(empty),
+        (_, Outcome::Saw(ABSENT)) => Outcome::Saw(empty),
+        _ => outcome,
+    }
+}

@@ -1,0 +1,477 @@
+//! Tests of the readers as a whole. `tests/histories` tests them through the command.
+
+use crate::check::linearizability::budget::Budget;
+use crate::check::linearizability::check::{Verdict, check};
+use crate::history::input::{FailedCas, Format, Model, Wanted, read, read_as};
+use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
+use crate::history::values::ABSENT;
+
+fn parsed(text: &str, model: Model) -> Result<History, String> {
+    parsed_as(text, model, &Wanted::default())
+}
+
+fn parsed_as(text: &str, model: Model, wanted: &Wanted) -> Result<History, String> {
+    read_as(text.as_bytes(), Format::Auto, model, wanted)
+        .map(|input| input.history)
+        .map_err(|error| error.to_string())
+}
+
+#[test]
+fn sets_and_queues_begin_empty() {
+    let wanted = Wanted {
+        initial: Some("[1]".into()),
+        ..Wanted::default()
+    };
+    for (model, f, taken) in [
+        (Model::Set, "add", false),
+        (Model::Queue, "enqueue", false),
+        (Model::Register, "write", true),
+    ] {
+        let text = format!(r#"{{"process": 1, "type": "invoke", "f": "{f}", "value": 1}}"#);
+        let input = read_as(text.as_bytes(), Format::Auto, model, &wanted);
+        assert_eq!(input.is_ok(), taken, "{model:?}");
+    }
+}
+
+#[test]
+fn a_set_as_a_value_has_no_order_and_is_no_list() {
+    let text = "{:process 0, :type :invoke, :f :add, :value #{1 2}}
+                    {:process 1, :type :invoke, :f :add, :value #{2 1}}
+                    {:process 2, :type :invoke, :f :add, :value [1 2]}
+                    {:process 3, :type :invoke, :f :read}
+                    {:process 3, :type :ok, :f :read, :value #{#{2 1}}}";
+    let history = read(text.as_bytes(), Format::Jepsen, Model::Set).expect("a history");
+    let [one, same, list, whole] = &history.operations[..] else {
+        panic!("{history:?}")
+    };
+    assert!(one.asked == same.asked && one.asked != list.asked);
+    let (Asked::Add(value), Outcome::Ok(all)) = (one.asked, whole.outcome) else {
+        panic!("{history:?}")
+    };
+    assert_eq!(history.values.members(all), Some(&[value][..]));
+}
+
+#[test]
+fn an_array_is_as_good_as_lines() {
+    let lines = [
+        r#"{"process": 1, "type": "invoke", "f": "write", "value": 7, "index": 0}"#,
+        r#"{"process": "nemesis", "type": "info", "f": "start", "value": null, "index": 1}"#,
+        r#"{"process": 2, "type": "invoke", "f": "read", "value": null, "index": 2}"#,
+        r#"{"process": 1, "type": "ok", "f": "write", "value": 7, "index": 3}"#,
+        r#"{"process": 2, "type": "ok", "f": "read", "value": 7, "index": 4}"#,
+    ];
+    let apart = parsed(&lines.join("\n"), Model::Register).expect("lines");
+    for (array, first) in [
+        (format!("[{}]", lines.join(",\n")), 1),
+        (format!("\u{feff} [\n{}\n]\n", lines.join(",\n")), 2),
+    ] {
+        let history = read(array.as_bytes(), Format::Auto, Model::Register);
+        let history = history.expect("an array");
+        let shifted = |history: &History, by: u32| {
+            let lines = |operation: &Recorded| operation.lines.map(|line| line + by);
+            history.operations.iter().map(lines).collect::<Vec<_>>()
+        };
+        assert_eq!(shifted(&history, 0), shifted(&apart, first - 1));
+        for (one, other) in history.operations.iter().zip(&apart.operations) {
+            assert_eq!((one.asked, one.outcome), (other.asked, other.outcome));
+            assert_eq!(one.ret - one.call, other.ret - other.call);
+        }
+    }
+    // In one line they come in their order.
+    let narrow = parsed(&format!("[{}]", lines.join(",")), Model::Register).expect("an array");
+    assert!(narrow.operations[0].call < narrow.operations[1].call);
+    let errors = [
+        ("[{\"process\": 1}]", "line 1: missing field"),
+        (
+            "[\n{\"process\": 1",
+            "line 2: the object that starts here is cut off",
+        ),
+        ("[{},\n1,\n2]", "line 2: expected an operation"),
+        ("[]", "no operation"),
+    ];
+    for (array, message) in errors {
+        let error = parsed(array, Model::Register).expect_err("it is wrong");
+        assert!(error.contains(message), "{array}: {error}");
+    }
+}
+
+#[test]
+fn lines_become_operations() {
+    let history = parsed(
+            r#"{"process": 1, "type": "invoke", "f": "cas", "key": "x", "value": [null, 7], "time": 10}
+               {"process": 2, "type": "invoke", "f": "read", "key": "x", "time": 11}
+
+               {"process": 1, "type": "fail", "f": "cas", "key": "x", "saw": 7.0, "time": 12}
+               {"process": 2, "type": "ok", "f": "read", "key": "x", "value": "7", "time": 13, "slot": 3, "more": {"a": []}}
+               {"process": 3, "type": "invoke", "f": "delete", "key": "y", "time": 13}"#,
+            Model::KeyValue,
+        )
+        .expect("a history");
+    let [cas, read, delete] = history.operations[..] else {
+        panic!("{history:?}")
+    };
+    let Asked::Cas {
+        expected: ABSENT,
+        new,
+    } = cas.asked
+    else {
+        panic!("{cas:?}")
+    };
+    assert_eq!(
+        (cas.outcome, cas.call, cas.ret, cas.lines),
+        (Outcome::Saw(new), 10, 12, [1, 4])
+    );
+    let Outcome::Ok(seven) = read.outcome else {
+        panic!("{read:?}")
+    };
+    assert_eq!(
+        (history.values.json(seven), history.values.json(new)),
+        ("7".into(), 7.into())
+    );
+    assert_eq!(read.place, Some(Place::after(3)));
+    assert_eq!(
+        (delete.outcome, delete.ret, delete.key),
+        (Outcome::Unknown, NEVER, 1)
+    );
+}
+
+#[test]
+fn a_failure_that_speaks_is_taken_at_its_word() {
+    let outcomes = |failed_cas: Option<FailedCas>| {
+        let text = [
+            "",
+            r#", "mismatch": true"#,
+            r#", "mismatch": false"#,
+            r#", "saw": 3"#,
+            // What it expected.
+            r#", "saw": 1"#,
+        ]
+        .iter()
+        .map(|said| {
+            format!(
+                r#"{{"process": 1, "type": "invoke", "f": "cas", "value": [1, 2]}}
+                           {{"process": 1, "type": "fail", "f": "cas"{said}}}
+                        "#
+            )
+        })
+        .collect::<String>();
+        let wanted = Wanted {
+            failed_cas,
+            ..Wanted::default()
+        };
+        let input =
+            read_as(text.as_bytes(), Format::Auto, Model::Register, &wanted).expect("a history");
+        let outcome = |at: usize| match input.history.operations[at].outcome {
+            Outcome::Fail => "nothing",
+            Outcome::Mismatch => "mismatch",
+            Outcome::Saw(saw) if input.history.values.json(saw).is_object() => "impossible",
+            Outcome::Saw(_) => "saw",
+            other => panic!("{other:?}"),
+        };
+        [0, 1, 2, 3, 4].map(outcome)
+    };
+    assert_eq!(
+        outcomes(None),
+        ["nothing", "mismatch", "nothing", "saw", "saw"]
+    );
+    assert_eq!(outcomes(Some(FailedCas::NoEffect)), outcomes(None));
+    assert_eq!(
+        outcomes(Some(FailedCas::Mismatch)),
+        ["mismatch", "mismatch", "nothing", "saw", "impossible"]
+    );
+}
+
+#[test]
+fn a_failure_that_cannot_be_says_so_beside_appends_too() {
+    let text = r#"{"process": 1, "type": "invoke", "f": "append", "value": "x"}
+                      {"process": 1, "type": "ok", "f": "append"}
+                      {"process": 1, "type": "invoke", "f": "cas", "value": ["x", "y"]}
+                      {"process": 1, "type": "fail", "f": "cas", "saw": "x"}"#;
+    let wanted = Wanted {
+        failed_cas: Some(FailedCas::Mismatch),
+        ..Wanted::default()
+    };
+    let input =
+        read_as(text.as_bytes(), Format::Auto, Model::Register, &wanted).expect("a history");
+    let verdict = check(&input.history, Budget::default()).verdict;
+    assert_eq!(verdict, Verdict::NotLinearizable { key: 0 });
+}
+
+#[test]
+fn the_value_at_the_start_is_json() {
+    let read = |initial: &str| {
+        let wanted = Wanted {
+            initial: Some(initial.into()),
+            ..Wanted::default()
+        };
+        let append = r#"{"process": 1, "type": "invoke", "f": "append", "value": "x"}"#;
+        read_as(append.as_bytes(), Format::Auto, Model::Register, &wanted)
+            .map(|input| input.history.values.json(input.history.initial))
+            .map_err(|error| error.to_string())
+    };
+    assert_eq!(read("\"a\"").expect("a string"), "a");
+    assert_eq!(read("null").expect("absent"), serde_json::Value::Null);
+    assert!(read("a").expect_err("a word").contains("\"a\" is none"));
+    assert!(read("7").expect_err("a number").contains("no string"));
+}
+
+#[test]
+fn a_set_is_read_as_a_list() {
+    let read = |answer: &str| {
+        let text = format!(
+            r#"{{"process": 1, "type": "invoke", "f": "read"}}
+                   {{"process": 1, "type": "ok", "f": "read", "value": {answer}}}"#
+        );
+        parsed(&text, Model::Set).map(|history| history.operations.len())
+    };
+    for list in ["[]", "[5]", "null"] {
+        assert_eq!(read(list), Ok(1), "{list}");
+    }
+    for other in ["5", "\"5\"", r#"{"1": true}"#] {
+        let error = read(other).expect_err("it is no list");
+        assert!(
+            error.starts_with("line 2: ") && error.contains("a list"),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn errors_name_their_line() {
+    let call = r#"{"process": 1, "type": "invoke", "f": "read"}"#;
+    let back = r#"{"process": 1, "type": "ok", "f": "read", "value": 1}"#;
+    let info = r#"{"process": 1, "type": "info", "f": "read"}"#;
+    let timed = r#"{"process": 2, "type": "invoke", "f": "read", "time": 4}"#;
+    let early = r#"{"process": 2, "type": "ok", "f": "read", "value": 1, "time": 3}"#;
+    let keyed = r#"{"process": 1, "type": "invoke", "f": "read", "key": "k"}"#;
+    for (lines, line, what) in [
+        (vec![back], 1, "without a call"),
+        (vec![call, call], 2, "line 1 is open"),
+        (vec![call, back, back], 3, "without a call"),
+        (vec![call, info, call], 3, "unknown outcome of line 2"),
+        (vec![call, timed], 2, "has a time"),
+        (vec![timed, call], 2, "has no time"),
+        (vec![timed, early], 2, "before its call"),
+        (vec![keyed], 1, "--model kv"),
+        (
+            vec![call, r#"{"process": 1, "type": "ok", "f": "read"}"#],
+            2,
+            "null for none",
+        ),
+        (
+            vec![
+                call,
+                r#"{"process": 1, "type": "ok", "f": "write", "value": 1}"#,
+            ],
+            2,
+            "another operation",
+        ),
+        (
+            vec![r#"{"process": 1, "type": "invoke", "f": "write"}"#],
+            1,
+            "needs the value",
+        ),
+        (
+            vec![r#"{"process": [], "type": "invoke", "f": "read"}"#],
+            1,
+            "no whole number",
+        ),
+        (
+            vec![r#"{"process": 1.5, "type": "invoke", "f": "read"}"#],
+            1,
+            "no whole number",
+        ),
+        (
+            vec![r#"{"process": 1, "process": 2, "type": "invoke", "f": "read"}"#],
+            1,
+            "duplicate field",
+        ),
+        (
+            vec![r#"{"process": 1, "type": "invoke", "f": "append", "value": 1}"#],
+            1,
+            "string",
+        ),
+        (vec![call, "{nonsense}"], 2, "column"),
+    ] {
+        let error = parsed(&lines.join("\n"), Model::Register).expect_err(what);
+        assert!(
+            error.starts_with(&format!("line {line}: ")) && error.contains(what),
+            "{error} is not about {what} in line {line}"
+        );
+    }
+    assert!(
+        parsed("\n\n", Model::Register)
+            .expect_err("empty")
+            .contains("no operation")
+    );
+}
+
+#[test]
+fn log_lines_become_operations() {
+    let text = "INFO  jepsen.core - Starting\nINFO  jepsen.util - \
+                    0\t:invoke\t:read\tnil\nINFO  jepsen.util - :nemesis :info :start nil\nINFO  \
+                    jepsen.util - 2 :invoke :cas [3 0]\nINFO  jepsen.util - \
+                    0\t:ok\t:read\tnil\nINFO  jepsen.util - 2 :fail :cas [3 0]\nINFO  jepsen.util \
+                    - 4 :invoke :write 3\nINFO  jepsen.util - 4 :info :write :timed-out\nINFO  \
+                    jepsen.util - 5 :invoke :read nil\nINFO  jepsen.util - 5 :fail :read \
+                    :timed-out\n";
+    let history = parsed(text, Model::Register).expect("a history");
+    let outcomes: Vec<Outcome> = history
+        .operations
+        .iter()
+        .map(|operation| operation.outcome)
+        .collect();
+    // The history has a nemesis, so its read of nil is ignored.
+    assert_eq!(
+        outcomes,
+        [
+            Outcome::Fail,
+            Outcome::Fail,
+            Outcome::Unknown,
+            Outcome::Fail
+        ]
+    );
+    assert_eq!(
+        (history.operations[1].call, history.operations[1].ret),
+        (4, 6)
+    );
+    let error = parsed("INFO jepsen.util - 2 :ok :read 1", Model::Register).expect_err("no call");
+    assert!(
+        error.starts_with("line 1: process 2 returns without a call"),
+        "{error}"
+    );
+}
+
+#[test]
+fn maps_of_both_shapes() {
+    let kv = "{:process 0, :type :invoke, :f :append, :key \"0\", :value \"x\"}\n{:process 0, \
+                  :type :ok, :f :append, :key \"0\", :value \"x\"}\n{:process 0, :type :invoke, \
+                  :f :get, :key \"0\", :value nil}";
+    let history = parsed(kv, Model::KeyValue).expect("a history");
+    assert!(matches!(history.operations[0].asked, Asked::Append(_)));
+
+    let edn = "[#jepsen.history.Op{:index 0, :time 5, :type :invoke, :process 0, :f :cas, \
+                   :value [:k [1 2]]}\n{:type :info, :process :nemesis, :f :kill, :time \
+                   6}\n{:time 7, :type :fail, :process 0, :f :cas, :value [:k [1 2]], :error \
+                   :timeout}]";
+    let history = parsed(edn, Model::KeyValue).expect("a history");
+    assert_eq!(
+        (
+            history.operations.len(),
+            history.operations[0].outcome,
+            history.initial
+        ),
+        (1, Outcome::Fail, ABSENT)
+    );
+    assert_eq!(
+        parsed(edn, Model::Register).expect("tuples are seen").keys,
+        history.keys
+    );
+    let pair = "{:process 0, :type :invoke, :f :write, :value [1 2]}";
+    assert_eq!(
+        parsed(pair, Model::Register)
+            .expect("a register holds anything")
+            .keys,
+        [ABSENT]
+    );
+    assert!(
+        parsed(kv, Model::Register)
+            .expect_err("keys")
+            .contains("--model kv")
+    );
+    assert!(
+        parsed("[{:process 0, :type :invoke, :f :read}", Model::Register)
+            .expect_err("open")
+            .contains("does not end")
+    );
+    let twice = "[{:process 0, :type :invoke, :f :read}]\n[{:process 0, :type :ok, :f :read, \
+                     :value 1}]";
+    assert!(
+        parsed(twice, Model::Register)
+            .expect_err("two lists")
+            .starts_with("line 2: something stands behind")
+    );
+}
+
+#[test]
+fn maps_in_one_line_are_in_order() {
+    let text = "[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f \
+                    :write :value nil} {:process 1 :type :invoke :f :read}]";
+    let history = parsed(text, Model::Register).expect("a history");
+    assert!(history.operations[0].ret == 2, "{history:?}");
+    let text = "[{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f \
+                    :write :value nil}\n{:process 1 :type :invoke :f :write :value 2}]";
+    let history = parsed(text, Model::Register).expect("a history");
+    assert_eq!(
+        (history.operations[0].ret, history.operations[1].call),
+        (2, 3)
+    );
+}
+
+#[test]
+fn the_value_at_the_start_is_edn() {
+    let read = |initial: &str| {
+        let wanted = Wanted {
+            initial: Some(initial.into()),
+            ..Wanted::default()
+        };
+        let text = "{:process 0, :type :invoke, :f :write, :value :a}";
+        parsed_as(text, Model::Register, &wanted)
+    };
+    let history = read(":a").expect("a history");
+    assert_eq!(
+        history.operations[0].asked,
+        Asked::Write(history.initial),
+        "{history:?}"
+    );
+    assert_eq!(read("nil").expect("a history").initial, ABSENT);
+    assert!(read("1 2").expect_err("two").contains("\"1 2\" is none"));
+    assert!(read("[1").expect_err("a half").contains("\"[1\" is none"));
+}
+
+#[test]
+fn a_history_of_a_nemesis_has_no_operations() {
+    for text in [
+        "{:process :nemesis, :type :info, :f :kill, :value nil}",
+        "INFO jepsen.util - :nemesis :info :start nil",
+    ] {
+        let history = parsed(text, Model::Register).expect("a history");
+        assert!(history.operations.is_empty());
+    }
+    assert!(parsed("", Model::Register).is_err());
+}
+
+#[test]
+fn a_line_that_was_cut_off_is_an_error() {
+    let call = "INFO jepsen.util - 0 :invoke :read nil\n";
+    assert!(
+        parsed(
+            &format!("{call}INFO jepsen.util - 0 :ok :read"),
+            Model::Register
+        )
+        .expect_err("no value")
+        .starts_with("line 2: ")
+    );
+    assert!(
+        parsed("INFO jepsen.util - 0 :invoke :write", Model::Register)
+            .expect_err("no value")
+            .starts_with("line 1: ")
+    );
+    assert!(
+        parsed(
+            &format!("{call}WARN jepsen.core - all :ok so far"),
+            Model::Register
+        )
+        .is_ok()
+    );
+}
+
+#[test]
+fn the_key_of_a_failure_is_that_of_the_call() {
+    let text = "{:process 0, :type :invoke, :f :write, :value [:k 1]} {:process 0, :type \
+                    :info, :f :write, :value nil}";
+    assert_eq!(
+        parsed(text, Model::KeyValue).expect("a history").keys.len(),
+        1
+    );
+}

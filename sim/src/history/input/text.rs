@@ -1,0 +1,392 @@
+//! Turns the bytes of a history file into lines of text, for every format.
+//!
+//! This layer removes gzip compression, byte order marks and terminal colour codes. It decodes
+//! UTF-8, UTF-16 and UTF-32, and accepts LF, CRLF and CR line ends.
+
+use std::collections::VecDeque;
+use std::io::{self, BufRead, BufReader, Cursor, Read};
+
+use flate2::bufread::MultiGzDecoder;
+
+use crate::history::input::error::InputError;
+
+/// The most text that is held in memory at once: one line, one JSON value or an EDN file.
+pub const TEXT_MAX_BYTES: u64 = 1 << 32;
+
+/// Magic numbers of files that cannot be read directly, each with its advice.
+const UNSUPPORTED: [(&[u8], &str); 6] = [
+    (
+        b"\x28\xb5\x2f\xfd",
+        "is zstd-compressed; pipe it through `zstdcat` and name `-`",
+    ),
+    (
+        b"\xfd7zXZ\0",
+        "is xz-compressed; pipe it through `xzcat` and name `-`",
+    ),
+    (
+        b"BZh",
+        "is bzip2-compressed; pipe it through `bzcat` and name `-`",
+    ),
+    (
+        b"PK\x03\x04",
+        "is a zip archive; extract the history from it",
+    ),
+    (
+        b"JEPSEN\0",
+        "is Jepsen's binary test.jepsen; use history.edn from the same folder",
+    ),
+    (b"\0\0\0\0", "is not text"),
+];
+
+type Bytes<'r> = Box<dyn BufRead + 'r>;
+
+/// One line, without its line end.
+#[derive(Clone, Debug)]
+pub struct Line {
+    /// Counted from 1.
+    pub number: u32,
+    pub text: String,
+    /// False if the file ends without a line end, as a truncated file does.
+    pub terminated: bool,
+}
+
+impl Line {
+    /// Whether the line is blank or a comment.
+    pub fn is_blank_or_comment(&self) -> bool {
+        let text = self.text.trim_start();
+        text.is_empty() || is_comment(text)
+    }
+}
+
+/// Whether `text` starts with a comment that extends to the end of the line. `#` also starts EDN
+/// tags and sets, and numbers the steps in Docker's build output.
+pub fn is_comment(text: &str) -> bool {
+    let Some(rest) = text.strip_prefix('#') else {
+        // A history that was pasted from Markdown keeps its code fences.
+        return [";", "//", "-- ", "```"]
+            .iter()
+            .any(|start| text.starts_with(start));
+    };
+    let line = rest.lines().next().unwrap_or("");
+    let tag_end = line.find([' ', '\t', '{', '[', '(']).unwrap_or(line.len());
+    let is_tag = line[tag_end..].trim_start().starts_with(['{', '[', '(']);
+    line.starts_with([' ', '\t', '#'])
+        || !(is_tag || line.starts_with(|c: char| c == '_' || c.is_ascii_digit()))
+}
+
+/// A reader of decoded lines.
+pub struct Lines<'r> {
+    input: Bytes<'r>,
+    number: u32,
+    after_cr: bool,
+    max_bytes: u64,
+    returned: VecDeque<Line>,
+}
+
+impl<'r> Lines<'r> {
+    /// Detects the compression and the encoding from the first bytes.
+    pub fn new(input: impl BufRead + 'r) -> io::Result<Self> {
+        let (mut start, mut input) = peek(Box::new(input))?;
+        if start.starts_with(b"\x1f\x8b") {
+            (start, input) = peek(Box::new(BufReader::new(Gzip(MultiGzDecoder::new(input)))))?;
+        }
+        if let Some((_, advice)) = UNSUPPORTED
+            .iter()
+            .find(|(magic, _)| start.starts_with(magic))
+        {
+            return Err(invalid(format!("the file {advice}")));
+        }
+        // A history starts with an ASCII character, so zero bytes reveal a wide encoding that has
+        // no byte order mark.
+        let wide = match start[..] {
+            [0xff, 0xfe, 0, 0, ..] | [1..=0x7f, 0, 0, 0, ..] => Some((4, Endian::Little)),
+            [0, 0, 0xfe, 0xff, ..] | [0, 0, 0, 1..=0x7f, ..] => Some((4, Endian::Big)),
+            [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => Some((2, Endian::Little)),
+            [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => Some((2, Endian::Big)),
+            _ => None,
+        };
+        if let Some((unit_bytes, endian)) = wide {
+            let decoded = Cursor::default();
+            input = Box::new(BufReader::new(WideText {
+                input,
+                unit_bytes,
+                endian,
+                decoded,
+            }));
+        }
+        Ok(Self {
+            input,
+            number: 0,
+            after_cr: false,
+            max_bytes: TEXT_MAX_BYTES,
+            returned: VecDeque::new(),
+        })
+    }
+
+    /// Makes `lines` the next lines to be read.
+    pub fn put_back(&mut self, lines: Vec<Line>) {
+        for line in lines.into_iter().rev() {
+            self.returned.push_front(line);
+        }
+    }
+
+    /// Returns the next line, or `None` at the end of the input.
+    pub fn next(&mut self) -> Result<Option<Line>, InputError> {
+        if let Some(line) = self.returned.pop_front() {
+            return Ok(Some(line));
+        }
+        let number = self.number.checked_add(1);
+        let number = number.ok_or_else(|| InputError::at(self.number, "more than 2^32 lines"))?;
+        let mut bytes = Vec::new();
+        let terminated = loop {
+            let buffer = match self.input.fill_buf() {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+                buffer => buffer?,
+            };
+            if buffer.is_empty() {
+                break false;
+            }
+            if std::mem::take(&mut self.after_cr) && buffer[0] == b'\n' {
+                self.input.consume(1);
+                continue;
+            }
+            let end = memchr::memchr2(b'\n', b'\r', buffer);
+            let length = end.unwrap_or(buffer.len());
+            if (bytes.len() + length) as u64 >= self.max_bytes {
+                let message = format!("the line has {} bytes or more", self.max_bytes);
+                return Err(InputError::at(number, message));
+            }
+            bytes.extend_from_slice(&buffer[..length]);
+            self.after_cr = buffer.get(length) == Some(&b'\r');
+            self.input.consume(length + usize::from(end.is_some()));
+            if end.is_some() {
+                break true;
+            }
+        };
+        if bytes.is_empty() && !terminated {
+            return Ok(None);
+        }
+        self.number = number;
+        Ok(Some(Line {
+            number,
+            text: decode(bytes),
+            terminated,
+        }))
+    }
+}
+
+/// Decodes one line. Bytes that are not UTF-8 are read as Latin-1: replacing them with U+FFFD would
+/// make different values equal.
+fn decode(bytes: Vec<u8>) -> String {
+    let mut text = String::from_utf8(bytes).unwrap_or_else(|error| {
+        let mut text = String::new();
+        for chunk in error.as_bytes().utf8_chunks() {
+            text.push_str(chunk.valid());
+            text.extend(chunk.invalid().iter().copied().map(char::from));
+        }
+        text
+    });
+    if text.contains('\x1b') {
+        text = anstream::adapter::strip_str(&text).to_string();
+    }
+    // Concatenated files have a byte order mark in the middle, too.
+    let marks = text.len() - text.trim_start_matches('\u{feff}').len();
+    text.drain(..marks);
+    text
+}
+
+/// Returns the first bytes of `input`, and all of `input`. A pipe may deliver them one by one.
+fn peek(mut input: Bytes<'_>) -> io::Result<(Vec<u8>, Bytes<'_>)> {
+    let mut start = Vec::new();
+    input.by_ref().take(8).read_to_end(&mut start)?;
+    Ok((start.clone(), Box::new(Cursor::new(start).chain(input))))
+}
+
+fn invalid(message: String) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, message)
+}
+
+/// A gzip decoder whose errors mention gzip.
+struct Gzip<'r>(MultiGzDecoder<Bytes<'r>>);
+
+impl Read for Gzip<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.0.read(buffer).map_err(|error| {
+            io::Error::new(
+                error.kind(),
+                format!("the gzip data is truncated or corrupt: {error}"),
+            )
+        })
+    }
+}
+
+#[derive(Clone, Copy)]
+enum Endian {
+    Little,
+    Big,
+}
+
+/// Transcodes UTF-16 or UTF-32 to UTF-8.
+struct WideText<'r> {
+    input: Bytes<'r>,
+    unit_bytes: usize,
+    endian: Endian,
+    decoded: Cursor<Vec<u8>>,
+}
+
+impl WideText<'_> {
+    const CHARS_PER_REFILL: usize = 4096;
+
+    fn malformed(&self) -> io::Error {
+        invalid(format!(
+            "the UTF-{} text is truncated or malformed",
+            self.unit_bytes * 8
+        ))
+    }
+
+    fn unit(&mut self) -> io::Result<Option<u32>> {
+        if self.input.fill_buf()?.is_empty() {
+            return Ok(None);
+        }
+        let mut bytes = [0; 4];
+        let unit = match self.endian {
+            Endian::Little => &mut bytes[..self.unit_bytes],
+            Endian::Big => &mut bytes[4 - self.unit_bytes..],
+        };
+        match self.input.read_exact(unit) {
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Err(self.malformed()),
+            Err(error) => Err(error),
+            Ok(()) => Ok(Some(match self.endian {
+                Endian::Little => u32::from_le_bytes(bytes),
+                Endian::Big => u32::from_be_bytes(bytes),
+            })),
+        }
+    }
+
+    fn char(&mut self) -> io::Result<Option<char>> {
+        let Some(mut code) = self.unit()? else {
+            return Ok(None);
+        };
+        if (0xd800..0xdc00).contains(&code)
+            && let Some(low @ 0xdc00..0xe000) = self.unit()?
+        {
+            code = 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00);
+        }
+        char::from_u32(code)
+            .map(Some)
+            .ok_or_else(|| self.malformed())
+    }
+}
+
+impl Read for WideText<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if self.decoded.fill_buf()?.is_empty() {
+            let chars = std::iter::from_fn(|| self.char().transpose());
+            let text: String = chars
+                .take(Self::CHARS_PER_REFILL)
+                .collect::<io::Result<_>>()?;
+            self.decoded = Cursor::new(text.into_bytes());
+        }
+        self.decoded.read(buffer)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    /// Reads through a one-byte buffer, as from a slow pipe.
+    fn lines(bytes: &[u8]) -> Result<Vec<String>, String> {
+        let mut lines =
+            Lines::new(BufReader::with_capacity(1, bytes)).map_err(|e| e.to_string())?;
+        lines.max_bytes = 100;
+        std::iter::from_fn(|| lines.next().transpose())
+            .map(|line| {
+                line.map(|line| line.text)
+                    .map_err(|error| error.to_string())
+            })
+            .collect()
+    }
+
+    fn gzip(bytes: &[u8]) -> Vec<u8> {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        encoder.write_all(bytes).unwrap();
+        encoder.finish().unwrap()
+    }
+
+    #[test]
+    fn every_encoding_and_line_end_gives_the_same_lines() {
+        let expected = ["a\tö", "", "b 😀"];
+        for (mark, end) in [
+            ("", "\n"),
+            ("\u{feff}", "\r\n"),
+            ("", "\r"),
+            ("\u{feff}", "\r"),
+        ] {
+            let text = format!("{mark}{}{end}", expected.join(end));
+            let utf32 = || text.chars().map(u32::from);
+            for bytes in [
+                text.clone().into_bytes(),
+                text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+                text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+                utf32().flat_map(u32::to_le_bytes).collect(),
+                utf32().flat_map(u32::to_be_bytes).collect(),
+            ] {
+                let two_members = [gzip(&bytes[..3]), gzip(&bytes[3..])].concat();
+                for bytes in [gzip(&bytes), two_members, bytes] {
+                    assert_eq!(lines(&bytes).unwrap(), expected, "{bytes:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn latin_1_bytes_stay_distinct_and_colours_are_removed() {
+        let bytes = b"\xf6 \xe4\n\x1b[1;32m0\t:ok\x1b[0m\x1b[K";
+        assert_eq!(lines(bytes).unwrap(), ["ö ä", "0\t:ok"]);
+    }
+
+    #[test]
+    fn unreadable_input_is_explained() {
+        let compressed = gzip(b"one\ntwo\n");
+        for (bytes, expected) in [
+            (
+                &compressed[..compressed.len() - 5],
+                "gzip data is truncated",
+            ),
+            (b"\xff\xfea\0b", "UTF-16 text is truncated"),
+            (b"\xff\xfea\0\0\xd8b\0", "malformed"),
+            (b"\x28\xb5\x2f\xfd....", "zstdcat"),
+            (&[b'{'; 200], "100 bytes or more"),
+        ] {
+            let error = lines(bytes).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn edn_tags_are_not_comments() {
+        for text in [
+            "# run 3",
+            "#",
+            "#exported today",
+            "## [draft]",
+            "// x",
+            "; x",
+            "-- x",
+        ] {
+            assert!(is_comment(text), "{text}");
+        }
+        for text in [
+            "#jepsen.history.Op{:f 1}",
+            "#op {:f 1}",
+            "#_ 1",
+            "#12 INFO",
+            "{",
+        ] {
+            assert!(!is_comment(text), "{text}");
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! Detects and unpacks the `[key value]` tuples of `jepsen.independent`.
+//!
+//! A tuple prints like any pair, so `:write [7 10]` could also write a pair to one register. Events
+//! are held back until one of them settles the question; that is usually one of the first few.
+
+use crate::history::input::edn::Edn;
+use crate::history::input::event::{Event, Kind};
+use crate::history::input::function::Function;
+use crate::history::input::model::DataType;
+
+/// What the values of a history are.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Layout {
+    /// The arguments and results themselves.
+    Plain,
+    /// `[key value]` tuples.
+    Tuples,
+}
+
+/// Decides the [`Layout`] of a history.
+#[derive(Default)]
+pub struct TupleDetector {
+    layout: Option<Layout>,
+    held: Vec<Event>,
+}
+
+impl TupleDetector {
+    /// The layout, once it is decided.
+    pub fn layout(&self) -> Option<Layout> {
+        self.layout
+    }
+
+    /// Takes the next event.
+    pub fn push(&mut self, event: Event, data_type: DataType) {
+        if self.layout.is_none() && event.kind == Kind::Invoke {
+            self.layout = proof(&event, data_type);
+        }
+        self.held.push(event);
+    }
+
+    /// Decides the layout at the end of the history, from weaker evidence.
+    pub fn finish(&mut self) {
+        let suggested = if self.held.iter().any(suggests_tuples) {
+            Layout::Tuples
+        } else {
+            Layout::Plain
+        };
+        self.layout.get_or_insert(suggested);
+    }
+
+    /// Removes and returns the events whose layout is known.
+    pub fn release(&mut self) -> impl Iterator<Item = (Event, Layout)> {
+        let layout = self.layout;
+        let count = if layout.is_some() { self.held.len() } else { 0 };
+        self.held
+            .drain(..count)
+            .filter_map(move |event| Some((event, layout?)))
+    }
+}
+
+/// The layout that an invocation proves, if any.
+fn proof(event: &Event, data_type: DataType) -> Option<Layout> {
+    let (None, Some(Edn::List(items))) = (&event.key, &event.value) else {
+        return Some(Layout::Plain);
+    };
+    match (event.function, &items[..]) {
+        (Function::Cas, [_, _, _]) => Some(Layout::Tuples),
+        (Function::Cas, [_, Edn::List(pair)]) if pair.len() == 2 => {
+            (data_type == DataType::KeyValue).then_some(Layout::Tuples)
+        }
+        (Function::Cas, _) | (Function::Txn, [Edn::List(_), ..]) => Some(Layout::Plain),
+        (Function::Txn | Function::Append, [_, _]) => Some(Layout::Tuples),
+        (_, [_, _]) if matches!(data_type, DataType::KeyValue | DataType::Counter) => {
+            Some(Layout::Tuples)
+        }
+        (function, [_, Edn::Nil]) if function.has_no_argument() => Some(Layout::Tuples),
+        (_, [_, _]) => None,
+        _ => Some(Layout::Plain),
+    }
+}
+
+/// Whether an event is hard to explain without tuples.
+fn suggests_tuples(event: &Event) -> bool {
+    let Some(Edn::List(items)) = &event.value else {
+        return false;
+    };
+    match (event.function, event.kind, &items[..]) {
+        // In a register of pairs, the expected value would be a pair or nil.
+        (Function::Cas, Kind::Invoke, [key, _]) => !matches!(key, Edn::List(_) | Edn::Nil),
+        (Function::Contains, Kind::Ok, [_, _]) => true,
+        (function, Kind::Invoke, [_, _]) => function.has_no_argument(),
+        _ => false,
+    }
+}
+
+/// Moves the key of `event` out of its tuple.
+pub fn unpack(event: &mut Event) -> Result<(), String> {
+    // The value of a failure may be replaced by an error. Its key is that of the invocation.
+    if event.key.is_some() || matches!(event.kind, Kind::Fail | Kind::Info) {
+        return Ok(());
+    }
+    match &mut event.value {
+        Some(Edn::List(items)) if items.len() == 2 => {
+            let value = items.pop();
+            event.key = items.pop();
+            event.value = value;
+        }
+        // `[key old new]`.
+        Some(Edn::List(items)) if items.len() == 3 && event.function == Function::Cas => {
+            event.key = Some(items.remove(0));
+        }
+        _ if event.kind == Kind::Ok && !event.function.answers() => {}
+        _ => {
+            return Err(
+                "the value is not a [key value] tuple, as those of other operations are".into(),
+            );
+        }
+    }
+    Ok(())
+}

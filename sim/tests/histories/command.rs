@@ -1,0 +1,58 @@
+//! Runs `synod check-history` as a user does.
+
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// The exit status, and standard output followed by standard error.
+pub struct Answer {
+    pub status: i32,
+    pub text: String,
+}
+
+impl Answer {
+    /// Asserts the status, and that the text contains each of `parts`.
+    #[track_caller]
+    pub fn is(&self, status: i32, parts: &[&str]) -> &Self {
+        assert_eq!(self.status, status, "{}", self.text);
+        for part in parts {
+            assert!(self.text.contains(part), "no {part:?} in:\n{}", self.text);
+        }
+        self
+    }
+
+    #[track_caller]
+    pub fn has_no_warning(&self) {
+        assert!(!self.text.contains("warning"), "{}", self.text);
+    }
+}
+
+/// Checks `history` from standard input. `options` starts with the model.
+pub fn check(history: impl AsRef<[u8]>, options: &str) -> Answer {
+    run(Path::new("-"), history.as_ref(), options)
+}
+
+/// Checks the file or folder at `path`.
+pub fn check_path(path: &Path, options: &str) -> Answer {
+    run(path, &[], options)
+}
+
+fn run(path: &Path, input: &[u8], options: &str) -> Answer {
+    let mut child = Command::new(env!("CARGO_BIN_EXE_synod"))
+        .arg("check-history")
+        .arg(path)
+        .arg("--model")
+        .args(options.split(' '))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("synod starts");
+    // The command may stop reading at an error.
+    let _ = child.stdin.take().expect("stdin is piped").write_all(input);
+    let output = child.wait_with_output().expect("synod ends");
+    Answer {
+        status: output.status.code().expect("synod was not killed"),
+        text: String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
+    }
+}
