@@ -398,11 +398,11 @@ bugs! {
     AnswerOfAnyLeadership = "answer-of-any-leadership",
         "client-sessions-reads", "safety-linearizability", "hard",
         "The answer to a heartbeat of an earlier leadership counts for the present one.",
-        "synthetic (planted blind)";
+        "synthetic (model-written without knowledge of the checks)";
     LeaderTakesNoSnapshots = "leader-takes-no-snapshots",
         "snapshot-truncation-transfer", "liveness", "medium",
         "A leader leaves snapshots to its followers, and its log grows for as long as it leads.",
-        "synthetic (planted blind)";
+        "synthetic (model-written without knowledge of the checks)";
     QuestionsPileUp = "questions-pile-up",
         "learner-apply", "liveness", "medium",
         "Who lags asks again at the same pace however slow answers are, and once more for each copy of one.",
@@ -468,7 +468,7 @@ bugs! {
         "client-sessions-reads", "safety-linearizability", "hard",
         "A read says that it does not see slots which it does: it names what it waited for, \
          not what was applied.",
-        "synthetic (planted by somebody who knew no check)";
+        "synthetic (model-written without knowledge of the checks)";
     ReadyBeforeLogReopens = "ready-before-log-reopens",
         "wal-fsync-recovery", "durability-loss", "hard",
         "A node that comes back answers once its promise is durable, and the tail of its log perhaps is \
@@ -482,7 +482,7 @@ bugs! {
         "timers-liveness", "liveness", "medium",
         "A leader whose disk is slow hands over, though no other disk is faster: nobody leads long enough for a \
          vote to become durable.",
-        "synthetic (found by reading this engine)";
+        "synthetic (found by a model in this engine's source)";
     SlowPromiseNotAwaited = "slow-promise-not-awaited",
         "timers-liveness", "liveness", "medium",
         "A candidate begins anew at a higher ballot when its patience ends, however long promises take on their \
@@ -516,7 +516,7 @@ bugs! {
         "timers-liveness", "liveness", "hard",
         "A node that has lost votes waits for a new leader and asks for none, so under a \
          stable one it never votes again.",
-        "synthetic (planted by somebody who knew no check)";
+        "synthetic (model-written without knowledge of the checks)";
     RepairEndsOneEarly = "repair-ends-one-early",
         "corruption-handling", "safety-agreement", "hard",
         "A node that lost votes is a witness again when it knows all but the last slot that was reported.",
@@ -525,16 +525,16 @@ bugs! {
         "client-sessions-reads", "safety-linearizability", "medium",
         "The session that was opened first is evicted, however busy it is, not the one that \
          is idle longest.",
-        "synthetic (planted by somebody who knew no check)";
+        "synthetic (model-written without knowledge of the checks)";
     UnknownSessionIsGone = "unknown-session-is-gone",
         "client-sessions-reads", "liveness", "medium",
         "A replica that has not applied a registration yet tells the client that its session is gone.",
-        "synthetic (planted by somebody who knew no check)";
+        "synthetic (model-written without knowledge of the checks)";
     SnapshotForgetsWhoAsked = "snapshot-forgets-who-asked",
         "client-sessions-reads", "safety-agreement", "hard",
         "A snapshot does not say who asked for a session that is not used yet, so a repeated \
          registration opens another one where it was loaded.",
-        "synthetic (planted by somebody who knew no check)";
+        "synthetic (model-written without knowledge of the checks)";
     IncarnationNotKept = "incarnation-not-kept",
         "client-sessions-reads", "safety-linearizability", "hard",
         "The number of a boot is counted up in memory, and the old one written: all boots have the same.",

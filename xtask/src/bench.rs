@@ -47,13 +47,8 @@ pub struct Arguments {
     #[arg(long, value_name = "TEXT", default_value = "")]
     only: String,
     /// The folder of recorded histories that have known verdicts; they are no part of the project
-    #[arg(
-        long,
-        env = "SYNOD_HISTORIES",
-        value_name = "DIR",
-        default_value = "../shared/histories"
-    )]
-    histories: std::path::PathBuf,
+    #[arg(long, env = "SYNOD_HISTORIES", value_name = "DIR")]
+    histories: Option<std::path::PathBuf>,
 }
 
 /// Measures and prints the table.
@@ -182,7 +177,7 @@ fn measured(
             notes.extend(below);
         }
     }
-    for history in histories::all(&arguments.histories, &mut notes) {
+    for history in histories::all(arguments.histories.as_deref(), &mut notes) {
         if any(&history.figures()) {
             eprintln!("{}", history.name());
             figures.extend(history.measure(times)?);

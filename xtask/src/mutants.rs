@@ -30,7 +30,7 @@ Examples:
   cargo xtask mutants                  judge those that were not yet, by 600 seeds each
   cargo xtask mutants --long           those that survived, by 3,000 seeds more
   cargo xtask mutants --by tests       by the engine's own tests
-  cargo xtask mutants --file xtask/mutants/blind.toml    bugs that somebody wrote down
+  cargo xtask mutants --file xtask/mutants/blind.toml    model-written bugs
   cargo xtask mutants --id 0a1b2c3d    this one again, after a change that should see it
   cargo xtask mutants --summary        what became of all; exit 1 when one of 20 is unexplained
   cargo xtask mutants --list           draw the sample anew (needs cargo-mutants)")]

@@ -121,8 +121,14 @@ struct Cost {
 }
 
 /// Everything there is to measure. Notes what is not there.
-pub fn all(folder: &Path, notes: &mut Vec<String>) -> Vec<Subject> {
+pub fn all(folder: Option<&Path>, notes: &mut Vec<String>) -> Vec<Subject> {
     let mut all: Vec<Subject> = (0..LARGE.len()).map(Subject::Generated).collect();
+    let Some(folder) = folder else {
+        let note = "the recorded histories were not measured: name their folder with --histories \
+                    or SYNOD_HISTORIES";
+        notes.push(note.to_owned());
+        return all;
+    };
     if folder.join("verdicts.tsv").is_file() {
         all.push(Subject::Folder(
             "etcd logs",
@@ -202,7 +208,7 @@ impl Subject {
 /// # Errors
 /// When there is no such history, or it is not decided rightly, or not by whom it should.
 pub fn measure_here(name: &str, folder: Option<&Path>) -> Result<(), String> {
-    let known = all(folder.unwrap_or(Path::new("")), &mut Vec::new());
+    let known = all(folder, &mut Vec::new());
     let subject = known
         .iter()
         .find(|subject| subject.name() == name)
@@ -338,7 +344,7 @@ mod tests {
     fn a_collection_that_is_not_there_is_noted() {
         let mut notes = Vec::new();
         assert_eq!(
-            all(Path::new("does/not/exist"), &mut notes).len(),
+            all(Some(Path::new("does/not/exist")), &mut notes).len(),
             LARGE.len()
         );
         assert!(notes.len() == 1 && notes[0].contains("does/not/exist"));
