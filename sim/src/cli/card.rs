@@ -1,6 +1,8 @@
 //! The card of a failing run: where it ended, what led there, what each replica was, and what to type
 //! next. One screen.
 
+mod io_faults;
+
 use std::collections::BTreeSet;
 
 use crate::check::linearizability::answer::text::said;
@@ -63,6 +65,11 @@ pub fn card(report: &Report, again: &str) -> String {
         .copied()
         .filter(|line| line.number < first)
         .collect();
+    out.push_str(&io_faults::sections(
+        tale,
+        message,
+        focus.slot().or(slot.as_ref().and_then(Narrow::slot)),
+    ));
     let mut section = |title: &str, lines: &[(&Line, usize)]| {
         if !lines.is_empty() {
             out.push_str(&format!("\n{title}:\n"));

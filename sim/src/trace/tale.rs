@@ -6,6 +6,7 @@ use std::fmt::{self, Formatter};
 use std::ops::ControlFlow;
 
 use serde::{Deserialize, Serialize};
+use synod_port::files::DiskError;
 
 use crate::history::operation::Text;
 use crate::ids::{Endpoint, Node};
@@ -239,11 +240,19 @@ impl Observer for Teller {
                     format_args!("{node} hears: session {session} with {peer} {what}"),
                 );
             }
-            Event::DiskFailed { node, what, error } => self.tell(
-                Story,
-                stamp,
-                format_args!("a {what} of {node} fails: {error:?}"),
-            ),
+            Event::DiskFailed { node, what, error } => {
+                let error = match error {
+                    DiskError::NoSpace => "the disk is full (no space left)",
+                    DiskError::Io => "I/O error",
+                    DiskError::NotFound => "no such file",
+                    DiskError::Exists => "the file exists",
+                };
+                self.tell(
+                    Story,
+                    stamp,
+                    format_args!("a {what} of {node} fails: {error}"),
+                );
+            }
             Event::Contacts(contacts) => self.tell(
                 Wire,
                 stamp,
