@@ -82,6 +82,9 @@ fn tried(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), Strin
     }
     let mut source = shelf::open(settings)?;
     let selection = shelf::select(settings)?;
+    for warning in shelf::warnings(settings) {
+        eprintln!("warning: {warning}");
+    }
     let reproducers = selection.once.into_iter().map(|(name, _)| name);
     let mut names = selection.names.into_iter().chain(reproducers);
     let (Some(scenario), None) = (names.next(), names.next()) else {

@@ -15,7 +15,7 @@ use crate::check::linearizability::chain::Method;
 use crate::check::linearizability::check::{Report, Verdict};
 use crate::check::linearizability::models::check_data_type;
 use crate::check::linearizability::sensitivity::convention_warnings;
-use crate::cli::{exit, history_source, terminal};
+use crate::cli::{exit, history_source, terminal, units};
 use crate::history::input::{
     Conventions, DataType, FailedCas, Format, Model, Nil, ReadOptions, TimeField, Wanted,
 };
@@ -90,7 +90,7 @@ pub struct CheckHistoryArgs {
         long,
         value_name = "N",
         default_value_t = 400,
-        value_parser = clap::value_parser!(u64).range(1..=1_000_000),
+        value_parser = units::count::<u64>(1..=1_000_000),
         env = "SYNOD_BUDGET",
     )]
     pub budget: u64,
@@ -99,7 +99,7 @@ pub struct CheckHistoryArgs {
         long,
         value_name = "N",
         default_value_t = 768,
-        value_parser = clap::value_parser!(u64).range(1..=1_000_000),
+        value_parser = units::count::<u64>(1..=1_000_000),
         env = "SYNOD_MEMORY",
     )]
     pub memory: u64,

@@ -9,7 +9,9 @@ use synod_reports::table::{self, grouped};
 use crate::choices::strike::Blow;
 use crate::cli::exit;
 use crate::cli::options::{Format, Global, RunOptions, document};
+use crate::cli::scenario_warnings::warn_about_scenarios;
 use crate::cli::terminal::{self, fail, invocation, print, quoted, say};
+use crate::cli::units;
 use crate::run::RunSpec;
 use crate::run::crash_points::{ALL_SUBSETS_UP_TO, Bounds, Crossed, Found, Survey, crash_points};
 use crate::sweep::cost::cpu_of_this;
@@ -53,7 +55,7 @@ pub struct CrashPointsArgs {
     #[arg(value_name = "SCENARIO", default_value = USUAL)]
     scenario: String,
     /// Its seed
-    #[arg(long, env = "SYNOD_SEED", value_name = "S", default_value_t = 0)]
+    #[arg(long, env = "SYNOD_SEED", value_name = "S", default_value_t = 0, value_parser = units::count::<u64>(..))]
     seed: u64,
     /// Forks at most
     #[arg(
@@ -61,7 +63,7 @@ pub struct CrashPointsArgs {
         env = "SYNOD_LIMIT",
         value_name = "N",
         default_value_t = 50_000,
-        value_parser = clap::value_parser!(u64).range(1..),
+        value_parser = units::count::<u64>(1..),
     )]
     limit: u64,
     /// End after so many ways to fail
@@ -70,7 +72,7 @@ pub struct CrashPointsArgs {
         env = "SYNOD_MAX_FAIL",
         value_name = "N",
         default_value_t = 20,
-        value_parser = clap::value_parser!(u64).range(1..),
+        value_parser = units::count::<u64>(1..),
     )]
     max_fail: u64,
     /// Where reproducers go
@@ -181,6 +183,7 @@ type Planned = (Box<dyn Source>, RunSpec, Judges);
 
 fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, String> {
     let selection = shelf::select(settings)?;
+    warn_about_scenarios(settings);
     let [name] = selection.names.as_slice() else {
         return Err(format!("`{}` is not one scenario", arguments.scenario));
     };

@@ -14,6 +14,7 @@ use crate::cli::exit;
 use crate::cli::look;
 use crate::cli::options::{Format, Global, RunOptions, WorkOptions, document};
 use crate::cli::replay::replayed;
+use crate::cli::scenario_warnings::warn_about_scenarios;
 use crate::cli::terminal::{self, Failed, fail, invocation, print, say};
 use crate::cli::which::{Which, options_of};
 use crate::subject::bug_card::{bugs, unknown};
@@ -208,6 +209,7 @@ fn made(
     };
     // Whatever is wrong with a scenario is told before a worker fails of it.
     let selection = shelf::select(&settings)?;
+    warn_about_scenarios(&settings);
     let names = if arguments.scenarios.is_empty() {
         Vec::new()
     } else {

@@ -57,7 +57,7 @@ pub struct ExplainArgs {
         env = "SYNOD_BUDGET",
         value_name = "MILLIONS",
         default_value_t = 60,
-        value_parser = clap::value_parser!(u64).range(1..1_000_000),
+        value_parser = units::count::<u64>(1..1_000_000),
     )]
     budget: u64,
     /// Threads [default: one for each core]

@@ -12,6 +12,7 @@ use synod_reports::{certificate, table};
 use crate::check::jury::Jury;
 use crate::choices::Strategy;
 use crate::cli::options::{Format, Global, WorkOptions, document};
+use crate::cli::scenario_warnings::warn_about_scenarios;
 use crate::cli::terminal::{self, fail, print, say, warn};
 use crate::cli::{exit, units};
 use crate::subject::bug_card::{bugs, unknown};
@@ -53,11 +54,11 @@ pub struct HuntArgs {
         env = "SYNOD_RUNS",
         value_name = "N",
         default_value_t = 2_000,
-        value_parser = clap::value_parser!(u64).range(1..=1_000_000_000),
+        value_parser = units::count::<u64>(1..=1_000_000_000),
     )]
     runs: u64,
     /// A bug that was not found gets further batches of as many seeds, up to this many in all
-    #[arg(long, env = "SYNOD_UP_TO", value_name = "N", default_value_t = 20_000)]
+    #[arg(long, env = "SYNOD_UP_TO", value_name = "N", default_value_t = 20_000, value_parser = units::count::<u64>(..))]
     up_to: u64,
     /// Stop searching for a bug once its runs have used this much CPU time, summed over all workers.
     /// Confirming its detections and --ablate take extra time [default: no limit]
@@ -153,6 +154,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         strategy: arguments.strategy,
         ..Settings::default()
     };
+    warn_about_scenarios(&base);
     let scenarios = shelf::select(&base).and_then(|selection| {
         if arguments.scenario.is_empty() {
             Ok(Vec::new())

@@ -33,6 +33,7 @@ pub mod options;
 pub mod profile;
 pub mod replay;
 pub mod scenario;
+mod scenario_warnings;
 pub mod schema;
 pub mod shrink;
 pub mod summary;

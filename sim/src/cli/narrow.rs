@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Formatter};
 
 use clap::Args;
 
+use crate::cli::units;
 use crate::scenario::units::{Time, parse};
 use crate::time::Instant;
 use crate::trace::tale::Line;
@@ -13,7 +14,7 @@ use crate::trace::tale::Line;
 #[derive(Args, Clone, Debug, Default)]
 pub struct Narrow {
     /// Only what touches this slot of the log
-    #[arg(long, env = "SYNOD_SLOT", value_name = "N")]
+    #[arg(long, env = "SYNOD_SLOT", value_name = "N", value_parser = units::count::<u64>(..))]
     slot: Option<u64>,
     /// Only operations on this key
     #[arg(long, env = "SYNOD_KEY", value_name = "KEY")]

@@ -1,21 +1,24 @@
 //! `synod scenario`: validate, scaffold, list, show and describe scenarios. Data goes to standard
 //! output, problems to standard error; 0 is good, 2 is wrong.
 
+use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use synod_reports::table::count;
 
 use crate::cli::options::Global;
 use crate::cli::terminal::{self, invocation, quoted, say};
 use crate::cli::try_scenario::{self, TryArgs};
+use crate::cli::units;
 use crate::cli::which::several;
 use crate::glossary::names;
 use crate::plan::draw::draw;
 use crate::plan::pin::to_toml;
 use crate::scenario::form::Repro;
-use crate::scenario::library::{FOLDER, Library, resolve};
-use crate::scenario::load::load_file;
+use crate::scenario::library::{FOLDER, Library, resolve_with_warnings};
+use crate::scenario::load::{Loaded, load_file};
 use crate::scenario::model::Scenario;
 use crate::scenario::problem::LoadError;
 use crate::scenario::schema;
@@ -61,7 +64,7 @@ Outside of a folder with a schema, the schema is written beside it, for editors.
         /// A file, or a name such as safety/weather-3
         scenario: String,
         /// The seed; a reproducer brings its own
-        #[arg(long, env = "SYNOD_SEED")]
+        #[arg(long, env = "SYNOD_SEED", value_parser = units::count::<u64>(..))]
         seed: Option<u64>,
         /// Override a value: cluster.replicas=5
         #[arg(long = "set", value_name = "KEY=VALUE", env = "SYNOD_SET")]
@@ -110,14 +113,31 @@ fn tell(text: &str) -> u8 {
     WRONG
 }
 
+fn has_colour() -> bool {
+    std::io::stderr().is_terminal()
+        && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
+}
+
 fn complain(error: &LoadError) -> u8 {
-    let colour = std::io::stderr().is_terminal()
-        && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
-    tell(&error.render(colour))
+    tell(&error.render(has_colour()))
+}
+
+/// Prints each distinct warning with its source line, and returns how many there are.
+fn print_warnings<'a>(found: impl IntoIterator<Item = &'a Loaded>) -> usize {
+    let mut seen = BTreeSet::new();
+    for warning in found.into_iter().flat_map(|loaded| &loaded.warnings) {
+        let text = warning.render(has_colour());
+        // The cells of a matrix repeat the warnings of their file.
+        if !seen.contains(&text) {
+            tell(&format!("{text}\n"));
+            seen.insert(text);
+        }
+    }
+    seen.len()
 }
 
 fn check(paths: &[String], sets: &[String]) -> u8 {
-    let results: Vec<Result<Vec<Scenario>, LoadError>> = match paths {
+    let results: Vec<Result<Vec<Loaded>, LoadError>> = match paths {
         [] => match Library::standard(&names()) {
             Ok(library) => each(&library, sets),
             Err(error) => return complain(&error),
@@ -127,6 +147,7 @@ fn check(paths: &[String], sets: &[String]) -> u8 {
             .flat_map(|path| check_one(path, sets))
             .collect(),
     };
+    let warnings = print_warnings(results.iter().flatten().flatten());
     let mut wrong = 0;
     for error in results.iter().filter_map(|result| result.as_ref().err()) {
         complain(error);
@@ -136,19 +157,22 @@ fn check(paths: &[String], sets: &[String]) -> u8 {
         return tell(&format!("{wrong} of {} wrong", results.len()));
     }
     let good: usize = results.iter().flatten().map(Vec::len).sum();
-    print(&format!("{good} good\n"))
+    match warnings as u64 {
+        0 => print(&format!("{good} good\n")),
+        some => print(&format!("{good} good, {}\n", count(some, "warning"))),
+    }
 }
 
-fn each(library: &Library, sets: &[String]) -> Vec<Result<Vec<Scenario>, LoadError>> {
+fn each(library: &Library, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>> {
     library
         .names()
         .into_iter()
-        .map(|name| library.all(name, sets))
+        .map(|name| library.load(name, sets))
         .collect()
 }
 
 /// A folder is checked file by file, so that one wrong file does not hide the others.
-fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Scenario>, LoadError>> {
+fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>> {
     let folder = Path::new(path);
     if folder.is_dir() {
         return match Library::open(Some(folder), &names()) {
@@ -156,7 +180,7 @@ fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Scenario>, LoadError
             Err(error) => vec![Err(error)],
         };
     }
-    vec![resolve(path, sets, &names())]
+    vec![resolve_with_warnings(path, sets, &names())]
 }
 
 fn list(folder: Option<&Path>) -> u8 {
@@ -168,7 +192,8 @@ fn list(folder: Option<&Path>) -> u8 {
         Err(error) => return complain(&error),
     };
     let (good, wrong): (Vec<_>, Vec<_>) = each(&library, &[]).into_iter().partition(Result::is_ok);
-    let good: Vec<Scenario> = good.into_iter().flatten().flatten().collect();
+    let good = good.into_iter().flatten().flatten();
+    let good: Vec<Scenario> = good.map(|loaded| loaded.scenario).collect();
     let width = good.iter().map(|scenario| scenario.name.len()).max();
     let width = width.unwrap_or(0);
     let line = |scenario: &Scenario| {
@@ -183,9 +208,11 @@ fn list(folder: Option<&Path>) -> u8 {
 }
 
 fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
-    match resolve(scenario, sets, &names()).as_deref() {
+    match resolve_with_warnings(scenario, sets, &names()).as_deref() {
         Err(error) => complain(error),
-        Ok([scenario]) => {
+        Ok([loaded]) => {
+            print_warnings([loaded]);
+            let scenario = &loaded.scenario;
             let repro = scenario.repro.clone().unwrap_or_else(|| Repro {
                 subject: scenario.subject.clone(),
                 ..Repro::default()
@@ -194,7 +221,7 @@ fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
             print(&to_toml(&plan, &repro))
         }
         Ok(found) => {
-            let names: Vec<&str> = found.iter().map(|one| one.name.as_str()).collect();
+            let names: Vec<&str> = found.iter().map(|one| one.scenario.name.as_str()).collect();
             tell(&format!("error: {}", several(scenario, &names)))
         }
     }

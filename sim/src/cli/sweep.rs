@@ -17,6 +17,7 @@ use synod_reports::summary::{Cost, Failure, Summary};
 use crate::build;
 use crate::cli::options::{Format, Global, RunOptions, WorkOptions};
 use crate::cli::profile::Profile;
+use crate::cli::scenario_warnings::warn_about_scenarios;
 use crate::cli::summary::{
     again, check_step_summary, print_summary, say_how_to_repeat, tell_github, write_junit_of,
 };
@@ -83,7 +84,7 @@ pub struct SweepArgs {
         long,
         env = "SYNOD_MAX_FAIL",
         value_name = "N",
-        value_parser = clap::value_parser!(u64).range(1..),
+        value_parser = units::count::<u64>(1..),
     )]
     max_fail: Option<u64>,
     /// Make this share of the runs twice and compare all that comes out [default: 1%]
@@ -94,7 +95,7 @@ pub struct SweepArgs {
     out: Option<PathBuf>,
     /// So many folders of sweeps stay in target/synod, the latest; 0: all. None goes when --out says
     /// where the results go
-    #[arg(long, env = "SYNOD_KEEP_RUNS", value_name = "N", default_value_t = 20)]
+    #[arg(long, env = "SYNOD_KEEP_RUNS", value_name = "N", default_value_t = 20, value_parser = units::count::<usize>(..))]
     keep_runs: usize,
     /// Millions of events for making each of the first five failures smaller, once all runs are
     /// made; 0: none [default: 20]
@@ -102,7 +103,7 @@ pub struct SweepArgs {
         long,
         env = "SYNOD_SHRINK",
         value_name = "MILLIONS",
-        value_parser = clap::value_parser!(u64).range(..1_000_000),
+        value_parser = units::count::<u64>(..1_000_000),
     )]
     shrink: Option<u64>,
     /// Failures that are known and do not count until their day: a TOML file with a [[known]] for each,
@@ -217,6 +218,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     let mut settings = arguments.run.settings(scenarios);
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
     let selection = shelf::select(&settings)?;
+    warn_about_scenarios(&settings);
     let seeds = match arguments.seeds {
         Some(given) => given.resolve(entropy()),
         None if arguments.time.is_some() && profile != Profile::Nightly => Seeds {

@@ -1,42 +1,65 @@
-//! Durations and percentages as people write them on a command line.
+//! Durations, percentages and counts in flags, in the grammar of [scenario files](crate::scenario::units).
 
 use std::num::NonZero;
+use std::ops::{Bound, RangeBounds};
 use std::time::Duration;
 
-/// Reads `10m`, `90s`, `1h30m`, `500ms`.
+use clap::builder::TypedValueParser;
+
+use crate::scenario::units::{Count, Rate, Time, parse, parse_unbounded};
+
+/// Reads a positive duration such as `10m`, `1.5s`, `1h30m` or `500 ms`.
 ///
 /// # Errors
 /// When it is no duration, with the shape that one has.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    const SHAPE: &str = "say a time with its unit: 500ms, 90s, 10m, 1h30m";
-    let mut rest = text.trim();
-    let mut total = Duration::ZERO;
-    while !rest.is_empty() {
-        let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or(SHAPE)?;
-        let number: u64 = rest[..digits].parse().map_err(|_| SHAPE)?;
-        let unit_end = rest[digits..]
-            .find(|c: char| c.is_ascii_digit())
-            .map_or(rest.len(), |end| digits + end);
-        let unit = match &rest[digits..unit_end] {
-            "ms" => Duration::from_millis(1),
-            "s" => Duration::from_secs(1),
-            "m" | "min" => Duration::from_secs(60),
-            "h" => Duration::from_secs(3_600),
-            _ => return Err(SHAPE.to_owned()),
-        };
-        let part = u32::try_from(number)
-            .ok()
-            .and_then(|number| unit.checked_mul(number))
-            .ok_or_else(|| format!("`{text}` is too long"))?;
-        total = total
-            .checked_add(part)
-            .ok_or_else(|| format!("`{text}` is too long"))?;
-        rest = &rest[unit_end..];
+    const NANOS_PER_SECOND: i128 = 1_000_000_000;
+    let nanos = parse_unbounded::<Time>(text).map_err(|wrong| {
+        format!(
+            "{}; write a time with its unit: 500ms, 1.5s, 10m, 1h30m",
+            wrong.label
+        )
+    })?;
+    if nanos <= 0 {
+        return Err("the time must be positive: write 1ms or more".to_owned());
     }
-    match text.trim() {
-        "" => Err(SHAPE.to_owned()),
-        _ if total.is_zero() => Err("nothing happens in no time: say 1ms or more".to_owned()),
-        _ => Ok(total),
+    // 2^32 hours is far from where adding a duration to an `Instant` overflows.
+    let seconds = u64::try_from(nanos / NANOS_PER_SECOND).ok();
+    let seconds = seconds.filter(|seconds| *seconds < 3_600 << 32);
+    let seconds = seconds.ok_or_else(|| format!("`{text}` is too long"))?;
+    let rest = u32::try_from(nanos % NANOS_PER_SECOND).expect("it is below a second");
+    Ok(Duration::new(seconds, rest))
+}
+
+/// Reads a whole number such as `20000` or `20_000`.
+fn whole<T: TryFrom<i128>>(text: &str) -> Option<T> {
+    T::try_from(parse_unbounded::<Count>(text).ok()?).ok()
+}
+
+/// The parser of a flag that takes a whole number in `range`.
+pub(super) fn count<T>(
+    range: impl RangeBounds<T> + Clone + Send + Sync + 'static,
+) -> impl TypedValueParser<Value = T>
+where
+    T: TryFrom<i128> + PartialOrd + std::fmt::Display + Clone + Send + Sync + 'static,
+{
+    move |text: &str| {
+        whole(text)
+            .filter(|number| range.contains(number))
+            .ok_or_else(|| {
+                let from = match range.start_bound() {
+                    Bound::Included(low) => format!("from {low}"),
+                    Bound::Excluded(low) => format!("above {low}"),
+                    Bound::Unbounded => "from 0".to_owned(),
+                };
+                match range.end_bound() {
+                    Bound::Included(high) => format!("write a whole number {from} to {high}"),
+                    Bound::Excluded(high) => {
+                        format!("write a whole number {from} and below {high}")
+                    }
+                    Bound::Unbounded => format!("write a whole number {from} on"),
+                }
+            })
     }
 }
 
@@ -51,7 +74,7 @@ const WORKERS_ANYWHERE: usize = 64;
 /// # Errors
 /// When it is no whole number from 1 on, or far more than there are cores.
 pub fn workers(text: &str) -> Result<NonZero<usize>, String> {
-    let asked: NonZero<usize> = text.trim().parse().map_err(|_| {
+    let asked: NonZero<usize> = whole(text).and_then(NonZero::new).ok_or_else(|| {
         "say how many workers, 1 or more; without it there is one for each core".to_owned()
     })?;
     let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
@@ -66,27 +89,13 @@ pub fn workers(text: &str) -> Result<NonZero<usize>, String> {
     Ok(asked)
 }
 
-/// Reads `10%`, `0.5%` or `10` into parts per million.
+/// Reads `10%`, `0.5%`, `200ppm` or `10` (percent) into parts per million.
 ///
 /// # Errors
 /// When it is no percentage between 0 and 100.
 pub fn percent(text: &str) -> Result<u32, String> {
-    const SHAPE: &str = "say a share between 0% and 100%, like 10% or 0.5%";
-    let number = text.trim().strip_suffix('%').unwrap_or(text.trim());
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, "0"));
-    let digits = |part: &str| {
-        !part.is_empty() && part.len() <= 4 && part.bytes().all(|byte| byte.is_ascii_digit())
-    };
-    if !digits(whole) || !digits(fraction) {
-        return Err(SHAPE.to_owned());
-    }
-    let read = |part: &str| part.parse::<u32>().map_err(|_| SHAPE.to_owned());
-    let ppm = read(whole)? * 10_000 + read(&format!("{fraction:0<4}"))?;
-    if ppm <= 1_000_000 {
-        Ok(ppm)
-    } else {
-        Err(SHAPE.to_owned())
-    }
+    let ppm = parse::<Rate>(text).ok().and_then(|ppm| ppm.try_into().ok());
+    ppm.ok_or_else(|| "say a share between 0% and 100%, like 10% or 0.5%".to_owned())
 }
 
 #[cfg(test)]
@@ -105,7 +114,8 @@ mod tests {
             "0s",
             "10x",
             "-1s",
-            "1.5h",
+            "1..5s",
+            "1 30s",
             "99999999999h",
             "10m5",
         ] {
@@ -123,6 +133,54 @@ mod tests {
         }
         assert!(workers("64").is_ok());
         assert!(workers("1000000").is_err_and(|help| help.contains("more than")));
+    }
+
+    /// Loads a scenario with `key` set to `text`, and draws its plan.
+    fn plan_with(key: &str, text: &str) -> crate::plan::Plan {
+        let file = format!("format = 1\ntitle = 't'\nwhy = 'w'\n{key} = '{text}'\n[workload]\n");
+        let scenario = crate::scenario::load::parse("x", &file, &[], &crate::glossary::names());
+        crate::plan::draw::draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 0)
+    }
+
+    #[test]
+    fn flags_and_files_read_the_same_quantities() {
+        for (text, millis) in [
+            ("1.5s", 1_500),
+            ("1m30s", 90_000),
+            ("1m 30s", 90_000),
+            ("30s1min", 90_000),
+            ("2m", 120_000),
+            ("500 ms", 500),
+            ("+1_000ms", 1_000),
+            ("2000us", 2),
+            ("0.5h", 1_800_000),
+        ] {
+            assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
+            assert_eq!(
+                plan_with("heal.at", text).heal.at.0,
+                millis * 1_000_000,
+                "{text}"
+            );
+        }
+        for (text, ppm) in [
+            ("10", 100_000),
+            ("0.5", 5_000),
+            ("10 %", 100_000),
+            ("200ppm", 200),
+        ] {
+            assert_eq!(percent(text), Ok(ppm), "{text}");
+            assert_eq!(plan_with("network.loss", text).network.loss, ppm, "{text}");
+        }
+        assert_eq!(whole("1_000"), Some(1_000));
+        assert_eq!(
+            plan_with("engine.window", "1_000").cluster.knobs.window,
+            1_000
+        );
+        assert_eq!(whole("18446744073709551615"), Some(u64::MAX));
+        assert!(
+            duration("4294967295h").is_ok(),
+            "only scenarios end within a year"
+        );
     }
 
     #[test]

@@ -8,7 +8,9 @@ use synod_reports::record::{NO_DIGEST, RunRecord};
 
 use crate::cli::exit;
 use crate::cli::options::{RunOptions, jobs};
+use crate::cli::scenario_warnings::warn_about_scenarios;
 use crate::cli::terminal::{fail, quoted, say};
+use crate::cli::units;
 use crate::plan::length;
 use crate::run::{RunSpec, run};
 use crate::scenario::library::cell_of;
@@ -29,7 +31,7 @@ pub struct Which {
     #[arg(value_name = "REPRO|SCENARIO")]
     pub target: String,
     /// The seed of the scenario to run
-    #[arg(long, env = "SYNOD_SEED", value_name = "S")]
+    #[arg(long, env = "SYNOD_SEED", value_name = "S", value_parser = units::count::<u64>(..))]
     pub seed: Option<u64>,
 }
 
@@ -84,11 +86,13 @@ impl Which {
             }
             let settings = options.settings(Vec::new());
             let source = shelf::open(&settings)?;
+            warn_about_scenarios(&options.settings(vec![argument.clone()]));
             return Ok((settings, source, Target::Repro(argument.clone())));
         };
         let settings = options.settings(vec![argument.clone()]);
         let source = shelf::open(&settings)?;
         let name = only(argument, seed, &shelf::select(&settings)?)?;
+        warn_about_scenarios(&settings);
         Ok((settings, source, Target::Scenario(name, seed)))
     }
 

@@ -30,6 +30,12 @@ pub struct Targets<'a> {
 impl Targets<'_> {
     /// The fault, or none when the budget or the cluster's size leaves nothing of it.
     pub fn draw(&self, form: &FaultForm, die: &mut Die<'_>) -> Option<Fault> {
+        // The minority of one or two replicas is empty, and a reproducer cannot name an empty list.
+        let is_empty = |who: &Who| matches!(who, Who::Nodes(nodes) if nodes.is_empty());
+        self.fault(form, die).filter(|fault| !fault.means(is_empty))
+    }
+
+    fn fault(&self, form: &FaultForm, die: &mut Die<'_>) -> Option<Fault> {
         Some(match form {
             FaultForm::Partition(form) => {
                 let cut = Fault::Partition(self.partition(&form.0, die)?);

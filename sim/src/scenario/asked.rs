@@ -6,7 +6,9 @@ use crate::history::operation::{Action, Call, Text};
 use crate::scenario::asking::{ExpectForm, InvokeForm, LagForm};
 use crate::scenario::model::{Condition, Expect, Invoke};
 use crate::scenario::select::{CLIENTS_MAX, Select, client};
-use crate::scenario::steps::Cast;
+use crate::scenario::steps::{Cast, Extent};
+use crate::scenario::units::Count;
+use crate::scenario::value::Ranged;
 
 type ConditionOf = fn(Select) -> Condition;
 
@@ -45,15 +47,6 @@ impl Cast<'_> {
                 "`within`: happens by then; `for`: holds throughout",
             );
         }
-        if form.r#for.is_some() && found.iter().any(|(name, _)| *name == "caught-up") {
-            self.wrong(
-                place.clone(),
-                "nobody is `caught-up` all the time",
-                "somebody is a moment behind whenever something is chosen",
-                "write `within` instead of `for`: by then they have applied what was chosen when the \
-                 step began",
-            );
-        }
         if found.len() != 1 {
             let help =
                 "write one of leader, no-leader, value, caught-up, halted, ready, operations, lag";
@@ -74,6 +67,22 @@ impl Cast<'_> {
             within: form.within,
             throughout: form.r#for,
         })
+    }
+
+    /// Rejects a wait for more operations than the clients ever invoke.
+    fn can_be_asked(&mut self, count: &Ranged<Count>, place: &Range<usize>) {
+        if self.extent == Extent::Part || self.pinned || count.max() <= self.operations {
+            return;
+        }
+        self.wrong(
+            place.clone(),
+            format!("{} operations are waited for", count.max()),
+            "never so many",
+            format!(
+                "the workload and the steps ask for {} at most: wait for fewer, or ask for more",
+                self.operations
+            ),
+        );
     }
 
     pub(super) fn invoke(&mut self, form: InvokeForm, place: &Range<usize>) -> Option<Invoke> {

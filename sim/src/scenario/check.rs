@@ -7,34 +7,43 @@ use toml::Spanned;
 
 use crate::ids::FaultNumber;
 use crate::scenario::form::{Core, FileForm, Maybe};
-use crate::scenario::model::{Scenario, Verb, When, is_unlimited};
+use crate::scenario::lint;
+use crate::scenario::model::{Scenario, Verb, is_unlimited};
 use crate::scenario::overrides;
 use crate::scenario::problem::{Problem, Source};
 use crate::scenario::select::Select;
 use crate::scenario::steps::{Cast, Extent};
-use crate::scenario::units::{Count, Size, Time, show};
-use crate::scenario::vain;
+use crate::scenario::units::{Count, Time, show};
 use crate::scenario::value::{PerReplica, Ranged};
 use crate::scenario::workload::{self, OPERATIONS_MAX};
 
-/// A segment has a multiple of so many bytes: of the largest block that a disk writes as one.
-pub const SEGMENT_UNIT: i64 = 4 << 10;
+pub use crate::scenario::constants::{EVENTS, SEGMENT_UNIT};
+
 /// The heartbeat when a scenario names none, in nanoseconds; less where the election timeout is
 /// short.
 pub const HEARTBEAT: i64 = 25_000_000;
 /// The election timeout when a scenario names none, in nanoseconds.
 pub const ELECTION: (i64, i64) = (150_000_000, 300_000_000);
 
-/// After so many events a run ends when a scenario does not say.
-pub const EVENTS: i64 = 5_000_000;
-/// A request that comes to a replica, and an answer that comes back.
-const EVENTS_OF_OPERATION: i64 = 2;
+/// The shortest scrub interval, in nanoseconds.
+const SCRUB_MIN: i64 = 1_000_000;
 
 /// Makes a scenario of a file, whose values are right one by one.
 ///
 /// # Errors
 /// Everything that does not fit together.
 pub fn check(name: &str, file: FileForm, source: &Source) -> Result<Scenario, Vec<Problem>> {
+    check_with_warnings(name, file, source, &mut Vec::new())
+}
+
+/// As [`check`], and appends to `warnings`.
+pub(super) fn check_with_warnings(
+    name: &str,
+    mut file: FileForm,
+    source: &Source,
+    warnings: &mut Vec<Problem>,
+) -> Result<Scenario, Vec<Problem>> {
+    warnings.extend(lint::apply(&mut file, source));
     let (scenario, problems) = checked(name, file, source, Extent::Whole);
     if problems.is_empty() {
         Ok(scenario)
@@ -64,7 +73,6 @@ fn checked(
     head(&file, &mut problems);
     settings(&file, &mut problems);
     length(&file, &mut problems);
-    enough_events(&file, &mut problems);
     clocks(&file, &replicas, &mut problems);
     workload::check(&file, &mut problems);
     let clients = file
@@ -91,14 +99,6 @@ fn checked(
         extent,
         problems: Vec::new(),
     };
-    let nemesis = file
-        .nemesis
-        .as_ref()
-        .map(|nemesis| &nemesis.get_ref().fault);
-    let pauses = file.step.iter().any(|step| step.get_ref().pause.is_some())
-        || nemesis.is_some_and(|faults| faults.iter().any(|fault| fault.get_ref().pause.is_some()));
-    cast.resumes(&file.step, pauses);
-    let places: Vec<_> = file.step.iter().map(Spanned::span).collect();
     let steps = cast.steps(std::mem::take(&mut file.step));
     let nemesis_place = file.nemesis.as_ref().map(Spanned::span);
     let nemesis = file
@@ -149,13 +149,12 @@ fn checked(
         repro: file.repro,
     };
     let clean = problems.is_empty() && extent == Extent::Whole;
-    phases(&scenario, &places, nemesis_place, &mut problems);
+    phases(&scenario, nemesis_place, &mut problems);
     branches(&scenario, &mut problems);
     strikes(&scenario, &mut problems);
     core(&scenario, source, &mut problems);
     if clean {
         damage(&scenario, source, &mut problems);
-        vain::check(&scenario, &places, &mut problems);
         purpose(&scenario, &mut problems);
     }
     problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
@@ -195,32 +194,6 @@ fn asked(file: &FileForm) -> i64 {
         .saturating_add(invoked)
 }
 
-/// What is asked can be done before the events run out.
-fn enough_events(file: &FileForm, problems: &mut Vec<Problem>) {
-    let Some(operations) = file.workload.as_ref().and_then(|workload| {
-        let operations = workload.get_ref().operations.as_ref();
-        operations.map(|operations| (operations.span(), operations.get_ref().max()))
-    }) else {
-        return;
-    };
-    let (place, most) = operations;
-    let events = file.end.events.as_ref().map(|events| *events.get_ref());
-    let events = events.unwrap_or(EVENTS);
-    let needed = most.saturating_mul(EVENTS_OF_OPERATION);
-    if needed > events && file.repro.is_none() {
-        problems.push(Problem::at(
-            place,
-            format!("{most} operations in {events} events"),
-            "never done",
-            format!(
-                "an operation takes {EVENTS_OF_OPERATION} events or more: ask for at most {}, or \
-                 write events = {needed} or more in [end]",
-                events / EVENTS_OF_OPERATION
-            ),
-        ));
-    }
-}
-
 /// As long as it is asked for, a run still has an end.
 fn length(file: &FileForm, problems: &mut Vec<Problem>) {
     let Some(longer) = &file.longer else { return };
@@ -246,19 +219,16 @@ fn length(file: &FileForm, problems: &mut Vec<Problem>) {
 
 fn settings(file: &FileForm, problems: &mut Vec<Problem>) {
     let (engine, cluster) = (&file.engine, &file.cluster);
-    let segments = [&engine.segment, &engine.segment_after_restart];
-    for segment in segments.into_iter().flatten() {
-        let options = segment.get_ref().options();
-        let mut ends = options.iter().flat_map(|(low, high)| [low, high]);
-        if let Some(odd) = ends.find(|bytes| *bytes % SEGMENT_UNIT != 0) {
-            let near = show::<Size>((odd / SEGMENT_UNIT + 1).saturating_mul(SEGMENT_UNIT));
-            problems.push(Problem::at(
-                segment.span(),
-                "a segment that is no whole number of blocks",
-                "not a multiple of 4KiB",
-                format!("write a multiple of 4KiB, such as \"{near}\""),
-            ));
-        }
+    if let Some(scrub) = &engine.scrub
+        && (1..SCRUB_MIN).contains(&scrub.get_ref().max())
+        && file.repro.is_none()
+    {
+        problems.push(Problem::at(
+            scrub.span(),
+            "files are read without a rest",
+            "too often",
+            "each time 64 KiB are read: write \"1ms\" or more, or 0 for never",
+        ));
     }
     let shortest = cluster
         .election_timeout
@@ -324,7 +294,6 @@ fn clocks(file: &FileForm, replicas: &Ranged<Count>, problems: &mut Vec<Problem>
 
 fn phases(
     scenario: &Scenario,
-    places: &[std::ops::Range<usize>],
     nemesis: Option<std::ops::Range<usize>>,
     problems: &mut Vec<Problem>,
 ) {
@@ -349,24 +318,6 @@ fn phases(
         }
     }
     let Some(at) = &heal.at else { return };
-    // With a step that is none, places and steps do not go together.
-    let whole = scenario.steps.len() == places.len();
-    for (step, place) in scenario.steps.iter().zip(places).filter(|_| whole) {
-        if let (When::At(time), true) = (&step.when, scenario.repro.is_none())
-            && time.max() >= at.get_ref().min()
-        {
-            let help = format!(
-                "faults end at {}: let the step come earlier, or heal later",
-                show::<Time>(at.get_ref().min())
-            );
-            problems.push(Problem::at(
-                place.clone(),
-                "a step after the heal",
-                "never runs",
-                help,
-            ));
-        }
-    }
     let most = scenario.numbered().room_above();
     let chaos = at.get_ref().max().saturating_mul(scenario.longer.into());
     if let (Some(random), Some(place)) = (&scenario.nemesis, nemesis)

@@ -3,11 +3,10 @@
 
 use std::ops::Range;
 
-use crate::scenario::fault::{Boundary, DiskWork};
+use crate::scenario::fault::Boundary;
 use crate::scenario::fault_form::WhenForm;
 use crate::scenario::steps::Cast;
-use crate::scenario::units::Count;
-use crate::scenario::value::{Choice, Ranged};
+use crate::scenario::value::Choice;
 
 const WHEN: &str = "write when = { sends = \"accepted\" }, when = { between = [\"write\", \"sync\"], \
                     file = \"log\" }, when = { disk = \"rename\" }, or when = { moment = \"first-ack\" }";
@@ -17,19 +16,9 @@ impl Cast<'_> {
     pub(super) fn death(
         &mut self,
         at: &Choice<Boundary>,
-        deaths: &Ranged<Count>,
         when: Option<&WhenForm>,
         place: &Range<usize>,
     ) {
-        let recovers = |moment: &Boundary| matches!(moment, Boundary::InRecovery { .. });
-        if deaths.max() > 1 && !at.0.iter().any(recovers) {
-            self.wrong(
-                self.source.find(place.clone(), "deaths"),
-                "`deaths` are of recoveries",
-                "no effect",
-                "write boundary = \"in-recovery\" beside it, or leave it out",
-            );
-        }
         if when.is_some() && *at != Choice::default() {
             self.wrong(
                 self.source.find(place.clone(), "when"),
@@ -51,10 +40,6 @@ impl Cast<'_> {
             when.disk.is_some(),
             when.moment.is_some(),
         ];
-        let of_file = |work: &DiskWork| *work != DiskWork::SyncDir;
-        let disk = when.disk.as_ref();
-        let has_file =
-            when.between.is_some() || disk.is_some_and(|disk| disk.0.iter().any(of_file));
         if said.into_iter().filter(|said| *said).count() != 1 {
             self.wrong(
                 place.clone(),
@@ -62,8 +47,6 @@ impl Cast<'_> {
                 "none, or several",
                 WHEN,
             );
-        } else if when.file.is_some() && !has_file {
-            self.wrong(place.clone(), "a `file` of no operation", "no effect", WHEN);
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::scenario::embedded;
-use crate::scenario::load::{load_all, name_of, parse_all};
+use crate::scenario::load::{Loaded, load_with_warnings, name_of, parse_with_warnings, scenarios};
 use crate::scenario::matrix;
 use crate::scenario::model::Scenario;
 use crate::scenario::names::Names;
@@ -132,10 +132,14 @@ impl Library {
     /// # Errors
     /// There is none, or it or an override is wrong.
     pub fn all(&self, name: &str, sets: &[String]) -> Result<Vec<Scenario>, LoadError> {
-        self.located(name, sets).map(without_files)
+        self.load(name, sets).map(scenarios)
     }
 
-    fn located(&self, name: &str, sets: &[String]) -> Result<Vec<Located>, LoadError> {
+    /// As [`all`](Self::all), and keeps the files and warnings.
+    ///
+    /// # Errors
+    /// As of [`all`](Self::all).
+    pub fn load(&self, name: &str, sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
         let (name, cell) = cell_of(name);
         let name = name.strip_suffix(".toml").unwrap_or(name);
         let short = |entry: &&Entry| entry.name.rsplit('/').next() == Some(name);
@@ -148,21 +152,14 @@ impl Library {
             (Some(entry), ..) | (None, Some(entry), None) => entry,
             _ => return Err(self.unknown(name)),
         };
-        let (file, found) = match &entry.from {
-            From::File(path) => {
-                let named = |scenario: Scenario| {
-                    let name = format!("{}{}", entry.name, cell_of(&scenario.name).1);
-                    Scenario { name, ..scenario }
-                };
-                let found = load_all(path, sets, &self.known)?;
-                (path.clone(), found.into_iter().map(named).collect())
-            }
-            From::Binary(text) => (
-                Path::new(FOLDER).join(format!("{}.toml", entry.name)),
-                parse_all(&entry.name, text, sets, &self.known)?,
-            ),
+        let mut found = match &entry.from {
+            From::File(path) => load_with_warnings(path, sets, &self.known)?,
+            From::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,
         };
-        only(found, cell).map(|found| of_file(&file, found))
+        for Loaded { scenario, .. } in &mut found {
+            scenario.name = format!("{}{}", entry.name, cell_of(&scenario.name).1);
+        }
+        only(found, cell)
     }
 
     fn unknown(&self, name: &str) -> LoadError {
@@ -202,7 +199,7 @@ impl Library {
 /// # Errors
 /// It means nothing, or something in it is wrong.
 pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
-    located(argument, sets, names).map(without_files)
+    resolve_with_warnings(argument, sets, names).map(scenarios)
 }
 
 /// As [`resolve`], with the file of each.
@@ -210,6 +207,19 @@ pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Sce
 /// # Errors
 /// As of [`resolve`].
 pub fn located(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Located>, LoadError> {
+    let found = resolve_with_warnings(argument, sets, names)?.into_iter();
+    Ok(found.map(|loaded| (loaded.file, loaded.scenario)).collect())
+}
+
+/// As [`resolve`], and keeps the files and warnings.
+///
+/// # Errors
+/// As of [`resolve`].
+pub fn resolve_with_warnings(
+    argument: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Loaded>, LoadError> {
     let path = Path::new(argument);
     if path.is_dir() {
         let library = Library::open(Some(path), names)?;
@@ -217,21 +227,19 @@ pub fn located(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Loc
             .file_name()
             .map(|name| name.to_string_lossy().into_owned())
             .filter(|name| name != FOLDER);
-        let named = |(file, scenario): Located| match &inner {
-            Some(inner) if !scenario.name.contains('/') => {
-                let name = format!("{inner}/{}", scenario.name);
-                (file, Scenario { name, ..scenario })
+        let mut found = all(&library, &library.names(), sets)?;
+        for Loaded { scenario, .. } in &mut found {
+            if let Some(inner) = inner.as_ref().filter(|_| !scenario.name.contains('/')) {
+                scenario.name = format!("{inner}/{}", scenario.name);
             }
-            _ => (file, scenario),
-        };
-        return all(&library, &library.names(), sets)
-            .map(|found| found.into_iter().map(named).collect());
+        }
+        return Ok(found);
     }
     let (file, cell) = cell_of(argument);
     for (file, cell) in [(argument, ""), (file, cell)] {
         let file = Path::new(file);
         if file.exists() {
-            return only(load_all(file, sets, names)?, cell).map(|found| of_file(file, found));
+            return only(load_with_warnings(file, sets, names)?, cell);
         }
     }
     let library = Library::standard(names)?;
@@ -243,25 +251,16 @@ pub fn located(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Loc
         .filter(|name| name.starts_with(&folder))
         .collect();
     if inside.is_empty() {
-        return library.located(name, sets);
+        return library.load(name, sets);
     }
     all(&library, &inside, sets)
 }
 
 /// The scenarios of all these files.
-fn all(library: &Library, names: &[&str], sets: &[String]) -> Result<Vec<Located>, LoadError> {
-    let found = names.iter().map(|name| library.located(name, sets));
+fn all(library: &Library, names: &[&str], sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
+    let found = names.iter().map(|name| library.load(name, sets));
     let found: Result<Vec<_>, _> = found.collect();
     Ok(found?.into_iter().flatten().collect())
-}
-
-fn of_file(file: &Path, found: Vec<Scenario>) -> Vec<Located> {
-    let found = found.into_iter();
-    found.map(|scenario| (file.to_owned(), scenario)).collect()
-}
-
-fn without_files(found: Vec<Located>) -> Vec<Scenario> {
-    found.into_iter().map(|(_, scenario)| scenario).collect()
 }
 
 /// The name of a scenario's file, and behind it the cell of its matrix, if it is one.
@@ -275,12 +274,12 @@ pub fn cell_of(name: &str) -> (&str, &str) {
 }
 
 /// The scenario of this cell, or all where none is named.
-fn only(mut found: Vec<Scenario>, cell: &str) -> Result<Vec<Scenario>, LoadError> {
+fn only(mut found: Vec<Loaded>, cell: &str) -> Result<Vec<Loaded>, LoadError> {
     if cell.is_empty() {
         return Ok(found);
     }
-    let known: Vec<String> = found.iter().map(|scenario| scenario.name.clone()).collect();
-    found.retain(|scenario| cell_of(&scenario.name).1 == cell);
+    let known: Vec<String> = found.iter().map(|it| it.scenario.name.clone()).collect();
+    found.retain(|it| cell_of(&it.scenario.name).1 == cell);
     if found.is_empty() {
         let title = format!("there is no `{cell}` in its matrix");
         let help = format!("there are: {}", known.join(", "));

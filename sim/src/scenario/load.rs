@@ -3,7 +3,8 @@
 //! that it finds wrong, and what is wrong in one is left out for the next, so that a file's problems
 //! are told at once.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use serde::Deserialize;
 use toml::Spanned;
@@ -15,10 +16,22 @@ use crate::scenario::layers::{self, Shelf, lay, layers, write_out};
 use crate::scenario::matrix::{self, Cell};
 use crate::scenario::model::Scenario;
 use crate::scenario::names::Names;
-use crate::scenario::problem::{LoadError, Problem, Source};
+use crate::scenario::problem::{LoadError, Problem, Source, Warning};
 use crate::scenario::prune;
 use crate::scenario::setting::{Override, Setting};
 use crate::scenario::spelling;
+
+/// A scenario with its file and its warnings.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Loaded {
+    /// The file. For a built-in scenario, its path in the project.
+    pub file: PathBuf,
+    /// The scenario.
+    pub scenario: Scenario,
+    /// The warnings, in source order.
+    pub warnings: Vec<Warning>,
+}
 
 /// Reads the scenarios of a file: one, or one for each cell of its `[matrix]`. `sets` are overrides
 /// such as `network.loss=1%`; `names` are those that it may use.
@@ -26,10 +39,27 @@ use crate::scenario::spelling;
 /// # Errors
 /// The file cannot be read, or something in it (or in an override) is wrong.
 pub fn load_all(path: &Path, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
+    load_with_warnings(path, sets, names).map(scenarios)
+}
+
+/// As [`load_all`], and keeps the warnings.
+///
+/// # Errors
+/// As of [`load_all`].
+pub fn load_with_warnings(
+    path: &Path,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Loaded>, LoadError> {
     let shown = path.display().to_string();
     let text = layers::text(path)
         .map_err(|wrong| LoadError::unreadable(&shown, wrong.title, wrong.help))?;
-    read((&shown, Shelf::Disk), &name_of(path), &text, sets, names)
+    let mut found = read((&shown, Shelf::Disk), &name_of(path), &text, sets, names)?;
+    // `shown` is lossy for a path that is not UTF-8.
+    for loaded in &mut found {
+        path.clone_into(&mut loaded.file);
+    }
+    Ok(found)
 }
 
 /// Reads the scenario of a file, the first if it has several.
@@ -51,6 +81,16 @@ pub fn parse_all(
     sets: &[String],
     names: &Names,
 ) -> Result<Vec<Scenario>, LoadError> {
+    parse_with_warnings(name, text, sets, names).map(scenarios)
+}
+
+/// As [`parse_all`], and keeps the warnings.
+pub(crate) fn parse_with_warnings(
+    name: &str,
+    text: &str,
+    sets: &[String],
+    names: &Names,
+) -> Result<Vec<Loaded>, LoadError> {
     let path = format!("scenarios/{name}.toml");
     read((&path, Shelf::Binary), name, text, sets, names)
 }
@@ -66,6 +106,10 @@ pub fn parse(
     names: &Names,
 ) -> Result<Scenario, LoadError> {
     parse_all(name, text, sets, names).map(first)
+}
+
+pub(super) fn scenarios(found: Vec<Loaded>) -> Vec<Scenario> {
+    found.into_iter().map(|loaded| loaded.scenario).collect()
 }
 
 fn first(scenarios: Vec<Scenario>) -> Scenario {
@@ -95,7 +139,7 @@ fn read(
     text: &str,
     sets: &[String],
     names: &Names,
-) -> Result<Vec<Scenario>, LoadError> {
+) -> Result<Vec<Loaded>, LoadError> {
     let mut source = Source::new(path, text);
     let mut problems = Vec::new();
     let texts = match layers(&mut source, path, text, shelf) {
@@ -140,39 +184,51 @@ fn read(
             vec![Cell::default()]
         }
     };
+    let source = Arc::new(source);
     let read = |cell: &Cell<'_>| {
         let settings = [&cell.settings[..], &overrides].concat();
         let name = format!("{name}{}", cell.name);
-        one(
-            &name,
-            document.clone(),
-            &settings,
-            names,
-            &source,
-            problems.clone(),
-        )
+        let mut warnings = Vec::new();
+        let found = (problems.clone(), &mut warnings);
+        let scenario = one(&name, document.clone(), &settings, names, &source, found);
+        warnings.sort_by_key(|warning| warning.place.as_ref().map(|place| place.start));
+        match scenario {
+            Ok(scenario) => Ok(Loaded {
+                file: path.into(),
+                scenario,
+                warnings: warnings
+                    .into_iter()
+                    .map(|warning| Warning::new(source.clone(), warning))
+                    .collect(),
+            }),
+            Err(errors) => {
+                let errors = [errors, cell.problem()].concat();
+                Err(LoadError::new(Source::clone(&source), errors).with_warnings(warnings))
+            }
+        }
     };
-    let told = |cell: &Cell<'_>| read(cell).map_err(|wrong| [wrong, cell.problem()].concat());
-    let scenarios: Result<Vec<Scenario>, _> = cells.iter().map(told).collect();
-    scenarios.map_err(|problems| LoadError::new(source, problems))
+    cells.iter().map(read).collect()
 }
 
-/// Reads the scenario of a document on which these settings are laid. `problems` are known already.
+/// Applies `settings` to a document and reads its scenario. `problems` are the errors found so far;
+/// warnings are appended to `warnings`.
 fn one<'i>(
     name: &str,
     mut document: Spanned<DeTable<'i>>,
     settings: &[Setting<'i>],
     names: &Names,
     source: &Source,
-    mut problems: Vec<Problem>,
+    (mut problems, warnings): (Vec<Problem>, &mut Vec<Problem>),
 ) -> Result<Scenario, Vec<Problem>> {
     for setting in settings {
         problems.extend(setting.put(document.get_mut()).err());
     }
-    problems.extend(spelling::check(document.get_ref(), names, source));
+    let (errors, unmatched) = spelling::check_with_warnings(document.get_ref(), names, source);
+    problems.extend(errors);
+    warnings.extend(unmatched);
     if problems.is_empty() {
         return match FileForm::deserialize(toml::de::Deserializer::from(document)) {
-            Ok(file) => check::check(name, file, source),
+            Ok(file) => check::check_with_warnings(name, file, source, warnings),
             Err(error) => Err(vec![Problem::of_toml(&error)]),
         };
     }

@@ -4,22 +4,23 @@
 //! `setting` more or less is laid on it, `spelling` holds its keys against the list of `words`, serde
 //! reads the forms (`form`, `verbs`, `fault_form`, `asking`, `own`, made of `value`s, `select`ions and
 //! `units`), and `check` makes a [`Scenario`](model::Scenario) of them or a `problem` for each
-//! thing that does not fit. `library` and `mix` say which scenarios there are and which one a seed
+//! thing that does not fit. `lint` warns about what loads but can have no effect. `library` and `mix` say which scenarios there are and which one a seed
 //! runs.
 
 pub mod aim_form;
 mod asked;
 pub mod asking;
 pub mod check;
+mod constants;
 mod deaths;
 pub mod embedded;
 pub mod fault;
 pub mod fault_form;
 pub mod form;
-mod idle;
 pub mod kinds;
 pub mod layers;
 pub mod library;
+mod lint;
 pub mod load;
 mod matrix;
 pub mod mix;
@@ -35,7 +36,6 @@ mod setting;
 pub mod spelling;
 pub mod steps;
 pub mod units;
-mod vain;
 pub mod value;
 pub mod verbs;
 pub mod vocabulary;

@@ -126,25 +126,6 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
                     "messages have `lost`, `delay`, `copy-after`, `damage` and `intact`",
                 ));
             }
-            let strange = first([
-                place_of(&form.delay),
-                place_of(&form.copy_after),
-                place_of(&form.damage),
-                place_of(&form.intact),
-            ]);
-            if let Some(strange) = strange.filter(|_| value(&form.lost) == Some(true)) {
-                return Err(Problem::at(
-                    strange,
-                    "what is lost never arrives",
-                    "no effect",
-                    "leave this out, or `lost`",
-                ));
-            }
-            says(
-                form.passage()?,
-                &place,
-                "`lost`, `delay`, `copy-after`, `damage` or `intact`",
-            )?;
             let place = message.span();
             let message = message.get_ref();
             if message.from.0 == message.to.0 {
@@ -183,7 +164,6 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
                     "disk operations have `takes` and `fails`",
                 ));
             }
-            says(form.treatment()?, &place, "`takes` or `fails`")?;
             let place = disk.span();
             let disk = disk.get_ref();
             exists(disk.replica.0, largest, &place)?;
@@ -210,6 +190,33 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
              disk = { replica = \"r1\", op = \"sync\", nth = 2 }",
         )),
     }
+}
+
+/// Returns a warning if the override, or one of its keys, can have no effect.
+pub(super) fn ineffective(form: &Spanned<OverrideForm>) -> Option<Problem> {
+    let place = form.span();
+    let form = form.get_ref();
+    if value(&form.lost) == Some(true) {
+        let ignored = first([
+            place_of(&form.delay),
+            place_of(&form.copy_after),
+            place_of(&form.damage),
+            place_of(&form.intact),
+        ])?;
+        let title = "a lost message never arrives";
+        let help = "remove this key, or `lost`";
+        return Some(Problem::at(ignored, title, "no effect", help));
+    }
+    let is_empty =
+        form.passage() == Ok(Passage::default()) && form.treatment() == Ok(Treatment::default());
+    is_empty.then(|| {
+        let keys = match form.message {
+            Some(_) => "`lost`, `delay`, `copy-after`, `damage` or `intact`",
+            None => "`takes` or `fails`",
+        };
+        let title = "an override that changes nothing";
+        Problem::at(place, title, "no effect", format!("add {keys}"))
+    })
 }
 
 impl OverrideForm {
@@ -257,18 +264,6 @@ fn span(of: &Option<Spanned<Ranged<Time>>>) -> Result<Option<Span>, Problem> {
             "an override draws nothing: write one time, such as \"150ms\"",
         )),
     }
-}
-
-fn says<T: PartialEq + Default>(told: T, place: &Place, keys: &str) -> Result<(), Problem> {
-    if told != T::default() {
-        return Ok(());
-    }
-    Err(Problem::at(
-        place.clone(),
-        "an override that changes nothing",
-        "says nothing",
-        format!("say how it goes: {keys}"),
-    ))
 }
 
 fn counted(nth: Option<u32>, place: &Place) -> Result<u32, Problem> {

@@ -3,6 +3,7 @@
 
 use std::fmt;
 use std::ops::Range;
+use std::sync::Arc;
 
 use annotate_snippets::renderer::DecorStyle;
 use annotate_snippets::{AnnotationKind, Level, Origin, Renderer, Snippet};
@@ -236,15 +237,25 @@ impl Source {
 /// Why a scenario cannot be used.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoadError {
-    source: Source,
+    source: Box<Source>,
     problems: Vec<Problem>,
+    warnings: Vec<Problem>,
 }
 
 impl LoadError {
     /// These problems of this source; there is at least one.
     #[must_use]
     pub fn new(source: Source, problems: Vec<Problem>) -> Self {
-        Self { source, problems }
+        Self {
+            source: Box::new(source),
+            problems,
+            warnings: Vec::new(),
+        }
+    }
+
+    /// Adds the warnings that were found along with the errors.
+    pub(super) fn with_warnings(self, warnings: Vec<Problem>) -> Self {
+        Self { warnings, ..self }
     }
 
     /// A file that cannot be read at all.
@@ -254,8 +265,9 @@ impl LoadError {
         help: impl Into<String>,
     ) -> Self {
         Self {
-            source: Source::new(path, ""),
+            source: Box::new(Source::new(path, "")),
             problems: vec![Problem::of_file(title, help)],
+            warnings: Vec::new(),
         }
     }
 
@@ -268,40 +280,75 @@ impl LoadError {
     /// All problems as a person reads them, in colour or not.
     #[must_use]
     pub fn render(&self, colour: bool) -> String {
-        let renderer = if colour {
-            Renderer::styled()
-        } else {
-            Renderer::plain()
-        }
-        .decor_style(DecorStyle::Ascii)
-        .term_width(160);
-        let rendered: Vec<String> = self
-            .problems
-            .iter()
-            .map(|problem| self.one(problem, &renderer))
+        let errors = self.problems.iter().map(|it| (Level::ERROR, it));
+        let warnings = self.warnings.iter().map(|it| (Level::WARNING, it));
+        let rendered: Vec<String> = errors
+            .chain(warnings)
+            .map(|(level, problem)| render(level, problem, &self.source, colour))
             .collect();
         rendered.join("\n\n")
     }
+}
 
-    fn one(&self, problem: &Problem, renderer: &Renderer) -> String {
-        let title = Level::ERROR.primary_title(problem.wrong.title.as_str());
-        let help = (!problem.wrong.help.is_empty())
-            .then(|| Level::HELP.message(problem.wrong.help.as_str()));
-        let Some(place) = &problem.place else {
-            let group = title.element(Origin::path(self.source.path.as_str()));
-            return renderer.render(&[group.elements(help)]);
-        };
-        let (path, text, start) = self.source.around(place);
-        let span = on_characters(
-            text,
-            place.start.saturating_sub(start)..place.end.saturating_sub(start),
-        );
-        let mark = AnnotationKind::Primary
-            .span(span)
-            .label((!problem.wrong.label.is_empty()).then_some(problem.wrong.label.as_str()));
-        let group = title.element(Snippet::source(text).path(path).annotation(mark));
-        renderer.render(&[group.elements(help)])
+/// A part of a valid scenario that can have no effect, or that is not used as written.
+///
+/// [`Display`](fmt::Display) gives one line; [`render`](Self::render) also shows the source.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Warning {
+    source: Arc<Source>,
+    problem: Problem,
+}
+
+impl Warning {
+    pub(super) const fn new(source: Arc<Source>, problem: Problem) -> Self {
+        Self { source, problem }
     }
+
+    /// The warning with the source line underlined.
+    #[must_use]
+    pub fn render(&self, colour: bool) -> String {
+        render(Level::WARNING, &self.problem, &self.source, colour)
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let place = self.problem.place.clone().unwrap_or_default();
+        f.write_str(self.source.around(&place).0)?;
+        if !self.source.is_set(&place) {
+            write!(f, ":{}", self.source.line(&place))?;
+        }
+        let Wrong { title, label, help } = &self.problem.wrong;
+        write!(f, ": {title} ({label}); {help}")
+    }
+}
+
+fn render(level: Level<'_>, problem: &Problem, source: &Source, colour: bool) -> String {
+    let renderer = if colour {
+        Renderer::styled()
+    } else {
+        Renderer::plain()
+    }
+    .decor_style(DecorStyle::Ascii)
+    .term_width(160);
+    let title = level.primary_title(problem.wrong.title.as_str());
+    let help =
+        (!problem.wrong.help.is_empty()).then(|| Level::HELP.message(problem.wrong.help.as_str()));
+    let Some(place) = &problem.place else {
+        let group = title.element(Origin::path(source.path.as_str()));
+        return renderer.render(&[group.elements(help)]);
+    };
+    let (path, text, start) = source.around(place);
+    let span = on_characters(
+        text,
+        place.start.saturating_sub(start)..place.end.saturating_sub(start),
+    );
+    let mark = AnnotationKind::Primary
+        .span(span)
+        .label((!problem.wrong.label.is_empty()).then_some(problem.wrong.label.as_str()));
+    let group = title.element(Snippet::source(text).path(path).annotation(mark));
+    renderer.render(&[group.elements(help)])
 }
 
 /// The nearest range within the text whose ends are between characters, on one line where the range

@@ -229,7 +229,7 @@ fn whole(bounds: Option<Bounds>) -> Value {
 
 fn quantity(measure: &Measure, bounds: Option<Bounds>) -> Value {
     let text = json!({ "type": "string", "pattern": pattern(measure) });
-    let one = if measure.bare {
+    let one = if measure.bare || measure.is_percentage() {
         json!({ "anyOf": [whole(bounds), text] })
     } else {
         text
@@ -243,7 +243,16 @@ fn quantity(measure: &Measure, bounds: Option<Bounds>) -> Value {
 fn pattern(measure: &Measure) -> String {
     let units: Vec<&str> = measure.suffixes.iter().map(|(name, _)| *name).collect();
     let sign = if measure.signed { "[-+]?" } else { r"\+?" };
-    let one = format!(r" *{sign}[0-9][0-9_]*(\.[0-9_]+)? *({}) *", units.join("|"));
+    let optional = if measure.is_percentage() { "?" } else { "" };
+    let term = format!(
+        r"[0-9][0-9_]*(\.[0-9_]+)? *({}){optional} *",
+        units.join("|")
+    );
+    let one = if measure.is_duration() {
+        format!(" *{sign}({term})+")
+    } else {
+        format!(" *{sign}{term}")
+    };
     format!(r"^{one}(\.\.=?{one})?$")
 }
 

@@ -23,6 +23,15 @@ use crate::scenario::words::{DISTRIBUTION, FILE, PICK, TIME};
 /// All keys and names that do not exist, and keys that are missing.
 #[must_use]
 pub fn check(document: &DeTable<'_>, names: &Names, source: &Source) -> Vec<Problem> {
+    check_with_warnings(document, names, source).0
+}
+
+/// Returns the errors of [`check`], then the warnings.
+pub(super) fn check_with_warnings(
+    document: &DeTable<'_>,
+    names: &Names,
+    source: &Source,
+) -> (Vec<Problem>, Vec<Problem>) {
     let text = |table: &DeTable<'_>| {
         let subject = table.get("subject").map(Spanned::get_ref)?;
         let section = subject.as_table();
@@ -37,11 +46,12 @@ pub fn check(document: &DeTable<'_>, names: &Names, source: &Source) -> Vec<Prob
         subject: repro.and_then(text).or_else(|| text(document)),
         pinned: repro.is_some(),
         problems: Vec::new(),
+        warnings: Vec::new(),
     };
     speller.walk(document, &FILE, None);
     let mut problems = speller.problems;
     problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
-    problems
+    (problems, speller.warnings)
 }
 
 struct Speller<'a> {
@@ -52,6 +62,7 @@ struct Speller<'a> {
     /// This is a run that was, perhaps of a scenario of no engine.
     pinned: bool,
     problems: Vec<Problem>,
+    warnings: Vec<Problem>,
 }
 
 impl Speller<'_> {
@@ -148,16 +159,30 @@ impl Speller<'_> {
                     self.reads::<Kinds>(value);
                 }
                 for entry in list.iter() {
-                    self.value_of(name, entry, Kind::Named(naming));
+                    match entry.get_ref().as_str() {
+                        Some(text) if naming != Naming::Check => {
+                            let unknown = self.look_up(text, &entry.span(), naming, &[]);
+                            self.warnings.extend(unknown);
+                        }
+                        _ => self.value_of(name, entry, Kind::Named(naming)),
+                    }
                 }
             }
             (DeValue::Table(own), Kind::Subject) => self.own(own),
             (_, Kind::Subject) => self.value_of(name, value, Kind::Named(Naming::Subject)),
-            (DeValue::String(text), Kind::Named(naming)) => self.look_up(text, &place, naming, &[]),
-            (DeValue::String(text), Kind::SomeNamed(naming)) => {
-                self.look_up(text, &place, naming, &[ANY]);
+            (DeValue::String(text), Kind::Named(naming)) => {
+                let unknown = self.look_up(text, &place, naming, &[]);
+                self.problems.extend(unknown);
             }
-            (DeValue::String(text), Kind::FilePrefix) => self.file(text, place),
+            // A fault that names an unknown message kind matches no message.
+            (DeValue::String(text), Kind::SomeNamed(naming)) => {
+                let unknown = self.look_up(text, &place, naming, &[ANY]);
+                self.warnings.extend(unknown);
+            }
+            (DeValue::String(text), Kind::FilePrefix) => {
+                let unknown = self.file(text, place);
+                self.warnings.extend(unknown);
+            }
             (DeValue::String(digest), Kind::Digest) => self.digest(digest, place),
             (_, Kind::Table(_)) => self.no_table(name, place, false),
             (_, Kind::Tables(_)) => self.no_table(name, place, true),
@@ -212,6 +237,9 @@ impl Speller<'_> {
             // Bounds are looked at by who knows the key.
             Kind::Quantity(measure) | Kind::PerReplica(measure) => {
                 self.problems.extend((measure.read)(value).err());
+                if measure.is_percentage() {
+                    self.warnings.extend(implied_percent(value));
+                }
             }
             Kind::Whole => {
                 if whole(value.get_ref()).is_none() {
@@ -359,30 +387,31 @@ impl Speller<'_> {
                 self.wrong(value.span(), title, "unknown", help);
             }
             Ok(loose) if self.problems.len() == before => {
-                self.file(loose.file.as_str(), value.span());
+                let unknown = self.file(loose.file.as_str(), value.span());
+                self.problems.extend(unknown);
             }
             Ok(_) => {}
         }
     }
 
-    /// A file's name, or how it begins: the subject has such files.
-    fn file(&mut self, prefix: &str, place: Range<usize>) {
+    /// Returns a problem if no file of the subject has this name or prefix.
+    fn file(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
         let known = self.names.files(self.subject.as_deref());
         let fits = |known: &str| known.starts_with(prefix) || prefix.starts_with(known);
         // A scenario that names no engine may be one of the library.
         let of_any = self.pinned || self.subject.is_none();
         let library = self.names.files.iter().filter(|_| of_any);
         if known.is_empty() || known.iter().chain(library).any(|known| fits(known)) {
-            return;
+            return None;
         }
         let meant = nearest(prefix, known.iter().copied())
             .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
-        self.wrong(
+        Some(Problem::at(
             place,
             format!("no file of this engine begins with `{prefix}`"),
             "matches nothing",
             format!("{meant}its files begin with {}", known.join(", ")),
-        );
+        ))
     }
 
     /// A number, or the ends of a quantity, within the bounds of its key.
@@ -425,8 +454,14 @@ impl Speller<'_> {
         }
     }
 
-    /// `also` says what is as good as a name there.
-    fn look_up(&mut self, name: &str, place: &Range<usize>, naming: Naming, also: &[&'static str]) {
+    /// Returns a problem if `name` is neither a known name nor one of `also`.
+    fn look_up(
+        &self,
+        name: &str,
+        place: &Range<usize>,
+        naming: Naming,
+        also: &[&'static str],
+    ) -> Option<Problem> {
         let mut known = self.names.of(naming, self.subject.as_deref());
         // A scenario that names no engine may be run with any.
         let any = self.subject.is_none() || (self.pinned && !known.is_empty());
@@ -434,19 +469,19 @@ impl Speller<'_> {
             known = self.names.all(naming);
         }
         if known.is_empty() && naming == Naming::Bug {
-            self.wrong(
+            return Some(Problem::at(
                 place.clone(),
                 "in this engine no bug can be planted",
                 "no bugs",
                 "leave it out",
-            );
+            ));
         }
         if known.is_empty() {
-            return;
+            return None;
         }
         known.extend(also);
         if known.contains(&name) {
-            return;
+            return None;
         }
         known.sort_unstable();
         let meant = nearest(name, known.iter().copied())
@@ -455,13 +490,30 @@ impl Speller<'_> {
             Naming::Bug => "`synod bugs list` shows all".to_owned(),
             _ => format!("known: {}", known.join(", ")),
         };
-        self.problems.push(Problem::at(
+        Some(Problem::at(
             place.clone(),
             format!("`{name}` is not {}", naming.what()),
             "unknown",
             format!("{meant}{all}"),
-        ));
+        ))
     }
+}
+
+/// Warns about a probability without a unit: the author of `0.5` may have meant 50%.
+fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
+    let text = value.get_ref().as_str().map(str::to_owned);
+    let text = text.or_else(|| whole(value.get_ref()).map(|number| number.to_string()))?;
+    let mut ends = text
+        .split("..")
+        .map(|end| end.trim_start_matches('=').trim());
+    let is_bare = |end: &&str| end.ends_with(|last: char| last.is_ascii_digit()) && *end != "0";
+    let bare = ends.find(is_bare)?;
+    Some(Problem::at(
+        value.span(),
+        format!("`{bare}` is read as {bare}%"),
+        "no unit",
+        format!("write \"{bare}%\" if that is meant"),
+    ))
 }
 
 /// The whole number that stands there.

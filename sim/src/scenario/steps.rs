@@ -156,31 +156,9 @@ impl Cast<'_> {
         if let Some(form) = form.sleep {
             verbs.push(("sleep", form.span(), Some(Verb::Sleep(form.into_inner()))));
         }
-        let (name, at, verb) = self.only(verbs, &place, "step")?;
+        let (_, at, verb) = self.only(verbs, &place, "step")?;
         let line = form.line.unwrap_or_else(|| self.source.line(&at));
-        let instant = matches!(&verb, Some(Verb::Fault(fault)) if fault.is_instant());
-        if let (Some(hold), false) = (&form.hold, matches!(verb, Some(Verb::Fault(_)) | None)) {
-            let help = format!("only a fault lasts; `{name}` has no `hold`");
-            self.wrong(
-                self.source.key_of(hold.span(), "hold"),
-                "a `hold` without a fault",
-                "nothing to hold here",
-                help,
-            );
-        }
-        if let (Some(hold), Some(Verb::Fault(fault))) = (&form.hold, &verb) {
-            self.brief(fault, hold);
-        }
         let apart = self.pinned && form.line.is_none() && form.at.is_some() && form.hold.is_some();
-        if let (Some(hold), true, false) = (&form.hold, instant, apart) {
-            let help = format!("`{name}` is over at once; leave `hold` out");
-            self.wrong(
-                self.source.key_of(hold.span(), "hold"),
-                format!("`{name}` does not last"),
-                "nothing to hold here",
-                help,
-            );
-        }
         if let (Some(at), Some(_)) = (&form.at, &form.after) {
             self.wrong(
                 self.source.key_of(at.span(), "at"),
@@ -263,15 +241,6 @@ impl Cast<'_> {
                 help,
             );
         }
-        if fault.damages() && !self.unlimited && selects.contains(&Select::LastHolder) {
-            self.wrong(
-                place.clone(),
-                "the budget spares the last holder",
-                "no effect",
-                "within the redundancy budget a chosen value always has another copy, or its last \
-                 one is not damaged: write budget = \"none\" in [nemesis]",
-            );
-        }
         if self.unlimited && matches!(fault, FaultForm::MisdirectedWrite(_)) {
             self.wrong(
                 place.clone(),
@@ -287,21 +256,10 @@ impl Cast<'_> {
             }
             FaultForm::Clog(form) => self.moment(form.when.as_ref(), place),
             FaultForm::SlowLink(form) => self.moment(form.when.as_ref(), place),
-            FaultForm::Kill(form) => self.death(
-                &form.0.boundary,
-                &form.0.deaths,
-                form.0.when.as_ref(),
-                place,
-            ),
-            FaultForm::PowerLoss(form) => self.death(
-                &form.0.boundary,
-                &form.0.deaths,
-                form.0.when.as_ref(),
-                place,
-            ),
+            FaultForm::Kill(form) => self.death(&form.0.boundary, form.0.when.as_ref(), place),
+            FaultForm::PowerLoss(form) => self.death(&form.0.boundary, form.0.when.as_ref(), place),
             _ => {}
         }
-        self.idle(fault, place);
     }
 
     fn partition(&mut self, form: &PartitionForm, place: &Range<usize>) {
@@ -317,42 +275,17 @@ impl Cast<'_> {
             self.groups(groups, place);
         }
         let cuts = form.shape.as_ref().map_or(&[][..], |shape| &shape.0);
-        for cut in cuts {
-            // One of several may ask for more than the smallest cluster: there it is not drawn.
-            let (least, size) = match cuts {
-                [only] => (only.least(), self.replicas),
-                _ => (cut.least(), self.largest),
-            };
-            if least > size {
-                let name = name(*cut);
-                self.wrong(
-                    self.source.find(place.clone(), name),
-                    format!("`{name}` cuts nothing in a cluster of {size}"),
-                    "no effect",
-                    format!(
-                        "it needs {least} replicas or more: leave it out, or write `replicas = \
-                         {least}` in [cluster]"
-                    ),
-                );
-            }
-        }
-        if cuts.len() > 1 && cuts.iter().all(|cut| cut.least() > self.replicas) {
-            let title = format!("no shape fits a cluster of {}", self.replicas);
-            let help = if self.replicas < Cut::Halves.least() {
-                "a single replica has no links to others: write `replicas = 2` or more in \
-                 [cluster], or leave the partition out"
-            } else {
-                "add a shape that fits it, such as \"halves\""
-            };
-            self.wrong(place.clone(), title, "nothing to draw", help);
-        }
         self.order(form, cuts, place);
     }
 
     /// What a shape is said to go by.
     fn order(&mut self, form: &PartitionForm, cuts: &[Cut], place: &Range<usize>) {
         if let Some(Parted::Share(_)) = &form.clients {
-            self.share(form, cuts, place);
+            if form.order.is_some() {
+                let help = "beside an `order` clients are named: clients = [\"c1\"]";
+                let title = "an `order` whose clients are drawn";
+                self.wrong(place.clone(), title, "half drawn", help);
+            }
             return;
         }
         let Some(Replicas(order)) = &form.order else {
@@ -387,39 +320,8 @@ impl Cast<'_> {
         let Some(Parted::Named(Clients(clients))) = &form.clients else {
             return;
         };
-        if !cut.parts_clients() {
-            let help = "clients are parted by `isolate-leader` and `leader-in-minority`; or write `groups`";
-            let title = format!("`{}` parts no clients", name(*cut));
-            self.wrong(place.clone(), title, "no effect", help);
-        }
         for client in clients {
             self.client_exists(*client, place);
-        }
-    }
-
-    /// How many clients a shape is said to part.
-    fn share(&mut self, form: &PartitionForm, cuts: &[Cut], place: &Range<usize>) {
-        let help = "clients are parted by `isolate-leader`, `leader-in-minority` and `halves`; in \
-                    `groups` they are named";
-        if form.order.is_some() {
-            let help = "beside an `order` clients are named: clients = [\"c1\"]";
-            let title = "an `order` whose clients are drawn";
-            self.wrong(place.clone(), title, "half drawn", help);
-        } else if !cuts.iter().any(|cut| cut.draws_clients()) {
-            let title = match cuts {
-                [cut] => format!("`{}` parts no clients", name(*cut)),
-                _ => "a share of the clients of no shape that parts them".to_owned(),
-            };
-            self.wrong(place.clone(), title, "no effect", help);
-        } else if self.clients == 0 && self.extent == Extent::Whole && !self.pinned {
-            let help = "add a [workload] with `clients`, or write `groups` with those that steps \
-                        invoke";
-            self.wrong(
-                place.clone(),
-                "a share of the workload's clients where it may have none",
-                "of nobody",
-                help,
-            );
         }
     }
 
@@ -497,14 +399,6 @@ impl Cast<'_> {
                     );
                 }
             }
-            Select::Minority if replicas < 3 => {
-                self.wrong(
-                    place.clone(),
-                    format!("a minority of {replicas}"),
-                    "nobody",
-                    "the smallest cluster of this scenario has too few replicas: write 3 or more",
-                );
-            }
             Select::Count(count)
                 if count.min() < 1 || (count.max() > i64::from(replicas) && count.max() != ALL) =>
             {
@@ -564,15 +458,6 @@ impl Cast<'_> {
             .into_iter()
             .filter_map(|fault| self.nemesis_fault(fault))
             .collect();
-        let all = self.extent == Extent::Whole && self.problems.is_empty();
-        if all && faults.iter().all(|fault| fault.weight == 0) {
-            self.wrong(
-                place,
-                "a nemesis without faults",
-                "does nothing",
-                "add a [[nemesis.fault]] with a weight above 0",
-            );
-        }
         Some(Nemesis {
             every: every.into_inner(),
             faults,
@@ -585,9 +470,6 @@ impl Cast<'_> {
         let verbs = form.take_faults();
         let (_, at, fault) = self.only(verbs, &place, "fault")?;
         self.fault(&fault, &at);
-        if let Some(hold) = &form.hold {
-            self.brief(&fault, hold);
-        }
         let weight = form.weight.map_or(1, Spanned::into_inner);
         let hold = form.hold.map_or_else(
             || Ranged::between(100_000_000, 2_000_000_000),

@@ -1,6 +1,6 @@
 //! Quantities as a scenario writes them: a number with a unit in a string (`"150ms"`, `"5%"`,
 //! `"64MiB"`), kept as an integer of the smallest unit. A fraction is allowed where it comes out
-//! whole (`"1.5ms"`); floats never appear.
+//! whole (`"1.5ms"`); floats never appear. Command-line flags use the same grammar.
 
 use std::fmt;
 
@@ -53,6 +53,10 @@ pub trait Unit {
     const MAX: i64;
     /// Whether a bare TOML integer is one.
     const BARE: bool;
+    /// The suffix of a number that is written without one.
+    const IMPLIED_SUFFIX: &'static str = "";
+    /// Whether several terms add up, as in `1m30s`.
+    const COMPOUND: bool = false;
 }
 
 macro_rules! unit {
@@ -64,6 +68,7 @@ macro_rules! unit {
         $max:expr,
         $bare:literal,
         $suffixes:expr
+        $(, $constant:ident: $type:ty = $value:expr)*
     ) => {
         $(#[$doc])*
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -76,6 +81,7 @@ macro_rules! unit {
             const MIN: i64 = $min;
             const MAX: i64 = $max;
             const BARE: bool = $bare;
+            $(const $constant: $type = $value;)*
         }
     };
 }
@@ -86,24 +92,28 @@ const TIMES: &[(&str, i64)] = &[
     ("us", 1_000),
     ("ns", 1),
     ("min", 60_000_000_000),
+    ("m", 60_000_000_000),
     ("h", 3_600_000_000_000),
 ];
 const YEAR: i64 = 365 * 24 * 3_600 * 1_000_000_000;
 
 unit!(
     /// A length of time or a moment of the run, in nanoseconds.
-    Time, "a time", "\"150ms\", \"2s\" or \"1ms..5ms\"", 0, YEAR, false, TIMES
+    Time, "a time", "\"150ms\", \"2s\" or \"1ms..5ms\"", 0, YEAR, false, TIMES,
+    COMPOUND: bool = true
 );
 unit!(
     /// A time either way, in nanoseconds.
-    Offset, "a time, either way", "\"-200ms..200ms\"", -YEAR, YEAR, false, TIMES
+    Offset, "a time, either way", "\"-200ms..200ms\"", -YEAR, YEAR, false, TIMES,
+    COMPOUND: bool = true
 );
 unit!(
     /// A probability, in parts per million.
     Rate, "a probability", "\"5%\", \"200ppm\" or \"0%..5%\"", 0, 1_000_000, false, &[
         ("%", 10_000),
         ("ppm", 1),
-    ]
+    ],
+    IMPLIED_SUFFIX: &'static str = "%"
 );
 unit!(
     /// A clock's rate error, in parts per million.
@@ -135,34 +145,54 @@ unit!(
 /// # Errors
 /// Not a number, another unit, a fraction that is not whole, or out of bounds.
 pub fn parse<U: Unit>(text: &str) -> Result<i64, Wrong> {
+    let value = i64::try_from(parse_unbounded::<U>(text)?).map_err(|_| not_whole::<U>(text))?;
+    within::<U>(value)
+}
+
+/// As [`parse`], without the bounds that scenarios put on the unit.
+pub(crate) fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
+    let is_numeric = |c: char| c.is_ascii_digit() || c == '_' || c == '.';
     let trimmed = text.trim();
-    let (negative, rest) = match trimmed.as_bytes().first() {
-        Some(b'-') => (true, &trimmed[1..]),
-        Some(b'+') => (false, &trimmed[1..]),
-        _ => (false, trimmed),
+    let (sign, mut rest) = match trimmed.as_bytes().first() {
+        Some(b'-') => (-1, &trimmed[1..]),
+        Some(b'+') => (1, &trimmed[1..]),
+        _ => (1, trimmed),
     };
-    let end = rest
-        .find(|c: char| !c.is_ascii_digit() && c != '_' && c != '.')
-        .unwrap_or(rest.len());
-    let (number, suffix) = (rest[..end].replace('_', ""), rest[end..].trim());
-    if number.is_empty() {
-        return Err(Wrong::new(
-            format!("`{text}` is not {}", U::WHAT),
-            "no number here",
-            format!("write {}", U::EXAMPLE),
-        ));
+    let mut total: i128 = 0;
+    loop {
+        let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
+        let number = number.replace('_', "");
+        if number.is_empty() {
+            return Err(Wrong::new(
+                format!("`{text}` is not {}", U::WHAT),
+                "no number here",
+                format!("write {}", U::EXAMPLE),
+            ));
+        }
+        let next_term = tail.find(|c: char| c.is_ascii_digit());
+        let (suffix, tail) = tail.split_at(next_term.filter(|_| U::COMPOUND).unwrap_or(tail.len()));
+        let suffix = match suffix.trim() {
+            "" => U::IMPLIED_SUFFIX,
+            written => written,
+        };
+        let Some((_, scale)) = U::SUFFIXES.iter().find(|(name, _)| *name == suffix) else {
+            return Err(wrong_unit::<U>(trimmed, suffix));
+        };
+        let sum = scaled(&number, *scale).and_then(|term| total.checked_add(term));
+        total = sum.ok_or_else(|| not_whole::<U>(text))?;
+        if tail.is_empty() {
+            return Ok(sign * total);
+        }
+        rest = tail;
     }
-    let Some((_, scale)) = U::SUFFIXES.iter().find(|(name, _)| *name == suffix) else {
-        return Err(wrong_unit::<U>(trimmed, suffix));
-    };
-    let magnitude = scaled(&number, *scale).ok_or_else(|| {
-        Wrong::new(
-            format!("`{text}` cannot be counted in whole steps"),
-            "not a whole number of the smallest unit, or too large",
-            format!("write {}", U::EXAMPLE),
-        )
-    })?;
-    within::<U>(if negative { -magnitude } else { magnitude })
+}
+
+fn not_whole<U: Unit>(text: &str) -> Wrong {
+    Wrong::new(
+        format!("`{text}` cannot be counted in whole steps"),
+        "not a whole number of the smallest unit, or too large",
+        format!("write {}", U::EXAMPLE),
+    )
 }
 
 /// The value when it is within the unit's bounds.
@@ -210,7 +240,7 @@ fn wrong_unit<U: Unit>(text: &str, suffix: &str) -> Wrong {
 }
 
 /// A decimal number times a scale, when it comes out whole.
-fn scaled(number: &str, scale: i64) -> Option<i64> {
+fn scaled(number: &str, scale: i64) -> Option<i128> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if whole.is_empty()
         || (number.contains('.') && fraction.is_empty())
@@ -219,7 +249,7 @@ fn scaled(number: &str, scale: i64) -> Option<i64> {
     {
         return None;
     }
-    let whole = whole.parse::<i64>().ok()?.checked_mul(scale)?;
+    let whole = whole.parse::<i128>().ok()?.checked_mul(scale.into())?;
     if fraction.is_empty() {
         return Some(whole);
     }
@@ -229,7 +259,7 @@ fn scaled(number: &str, scale: i64) -> Option<i64> {
         .ok()?
         .checked_mul(i128::from(scale))?;
     if part % tens == 0 {
-        whole.checked_add(i64::try_from(part / tens).ok()?)
+        whole.checked_add(part / tens)
     } else {
         None
     }
@@ -296,8 +326,8 @@ mod tests {
             "`%` is not a unit of a time"
         );
         assert_eq!(
-            parse::<Rate>("5").unwrap_err().label,
-            "a probability needs a unit"
+            parse::<Time>("1m30").unwrap_err().label,
+            "a time needs a unit"
         );
         assert_eq!(
             parse::<Count>("5ms").unwrap_err().label,

@@ -42,6 +42,15 @@ impl<U: Unit> Ranged<U> {
         &self.options
     }
 
+    /// The same ranges with both ends mapped through a monotonic function.
+    pub(super) fn map(&self, map: impl Fn(i64) -> i64) -> Self {
+        let ranges = self.options.iter();
+        Self {
+            options: ranges.map(|(low, high)| (map(*low), map(*high))).collect(),
+            unit: PhantomData,
+        }
+    }
+
     /// The smallest value that can be drawn.
     #[must_use]
     pub fn min(&self) -> i64 {

@@ -64,6 +64,14 @@ macro_rules! fault_verbs {
             $($(#[$doc])* pub $field: Option<Spanned<$form>>,)*
         }
 
+        impl FaultForm {
+            /// The key that selects this fault in a file, such as `power-loss`.
+            #[must_use]
+            pub const fn verb(&self) -> &'static str {
+                match self { $(Self::$variant(_) => $name,)* }
+            }
+        }
+
         impl StepForm {
             /// Takes the fault verbs out, each with its place.
             pub fn take_faults(&mut self) -> Vec<(&'static str, Range<usize>, FaultForm)> {

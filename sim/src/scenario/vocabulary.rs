@@ -6,7 +6,7 @@ use toml::de::{DeValue, ValueDeserializer};
 
 use crate::scenario::names::Naming;
 use crate::scenario::problem::Problem;
-use crate::scenario::units::{Unit, show};
+use crate::scenario::units::{Rate, Time, Unit, show};
 use crate::scenario::value::{Ranged, nearest};
 
 /// A table of a file.
@@ -82,6 +82,16 @@ impl Measure {
             read: |value| read::<Ranged<U>>(value).map(|drawn| (drawn.min(), drawn.max())),
             show: show::<U>,
         }
+    }
+
+    /// Whether this is a probability, whose `%` may be omitted.
+    pub(super) fn is_percentage(&self) -> bool {
+        self.suffixes == Rate::SUFFIXES
+    }
+
+    /// Whether this is a time, which may have several terms.
+    pub(super) fn is_duration(&self) -> bool {
+        self.suffixes == Time::SUFFIXES
     }
 }
 

@@ -5,7 +5,7 @@ use crate::scenario::names::Naming;
 use crate::scenario::select::{CLIENTS_MAX, REPLICAS_MAX};
 use crate::scenario::units::{Count, Drift, Offset, Pace, Rate, Size, Time, Unit};
 use crate::scenario::vocabulary::{Bounds, Key, Kind, Measure, Table};
-use crate::scenario::workload::{OPERATIONS_MAX, VALUE_MAX};
+use crate::scenario::workload::OPERATIONS_MAX;
 
 const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key {
@@ -541,16 +541,11 @@ static WORKLOAD: Table = Table {
             RATE,
             "requests that are abandoned after the first attempt",
         ),
-        bounded(
-            key(
-                "value-size",
-                SIZE,
-                "values that are put or swapped in are padded to this: at most 4KiB, and what fits in half \
+        key(
+            "value-size",
+            SIZE,
+            "values that are put or swapped in are padded to this: at most 4KiB, and what fits in half \
              a segment with 256 bytes to spare",
-            ),
-            0,
-            VALUE_MAX as i128,
-            "a value has up to 4KiB",
         ),
     ],
 };
@@ -797,7 +792,7 @@ static NEMESIS_FAULT: Table = Table {
     what: "a fault",
     verbs: true,
     keys: faults!(
-        bounded(key("weight", Kind::Whole, "how often, against the others; 1 by default"), 0, 1_000_000, "weights are compared with each other: 0 to 1,000,000"),
+        bounded(key("weight", Kind::Whole, "how often, against the others; 1 by default"), 0, u32::MAX as i128, "weights are compared with each other: 0 to 1,000,000"),
         key("hold", TIME, "how long it lasts; \"100ms..2s\" by default"),
         ;
     ),
@@ -1178,15 +1173,10 @@ static HEAL: Table = Table {
             Kind::Words(&["gone", "deaf", "mute", "chained"]),
             "what becomes of the other replicas, for good",
         ),
-        bounded(
-            key(
-                "progress-within",
-                TIME,
-                "the core must answer every client within this",
-            ),
-            MS,
-            8_760 * HOUR,
-            "a cluster is given 1ms or more to make progress",
+        key(
+            "progress-within",
+            TIME,
+            "the core must answer every client within this",
         ),
         bounded(
             key(
@@ -1223,12 +1213,7 @@ static END: Table = Table {
     what: "a key of `[end]`",
     verbs: false,
     keys: &[
-        bounded(
-            key("time", TIME, "virtual time"),
-            MS,
-            8_760 * HOUR,
-            "a run lasts 1ms or more",
-        ),
+        key("time", TIME, "virtual time"),
         bounded(
             key("events", Kind::Whole, "events"),
             1,

@@ -4,16 +4,13 @@ use toml::Spanned;
 
 use crate::scenario::form::{FileForm, WorkloadForm};
 use crate::scenario::problem::Problem;
-use crate::scenario::units::{Count, Size, show};
+use crate::scenario::units::Count;
 use crate::scenario::value::Ranged;
 
 /// The most operations of a run.
 pub const OPERATIONS_MAX: i64 = 10_000_000;
 /// The most bytes of a value: a quarter of the largest batch.
 pub const VALUE_MAX: i64 = 4 << 10;
-/// What a write takes beside its value, at most, in bytes: its key, its number, and its place in a
-/// batch.
-const BESIDE_VALUE: i64 = 256;
 
 /// How many clients it has.
 pub fn clients(workload: &WorkloadForm) -> Ranged<Count> {
@@ -26,25 +23,6 @@ pub fn check(file: &FileForm, problems: &mut Vec<Problem>) {
     let Some(workload) = file.workload.as_ref().map(Spanned::get_ref) else {
         return;
     };
-    if let (Some(size), Some(segment)) = (&workload.value_size, &file.engine.segment) {
-        let (largest, smallest) = (size.get_ref().max(), segment.get_ref().min());
-        let fits = smallest / 2 - BESIDE_VALUE;
-        if largest > fits {
-            problems.push(Problem::at(
-                size.span(),
-                format!(
-                    "values of {} in segments of {}",
-                    show::<Size>(largest),
-                    show::<Size>(smallest)
-                ),
-                "too large",
-                format!(
-                    "a write fits in half a segment: write at most \"{}\", or let segments be larger",
-                    show::<Size>(fits)
-                ),
-            ));
-        }
-    }
     let least = clients(workload).min();
     if let Some(idle) = &workload.idle
         && let Some(client) = idle

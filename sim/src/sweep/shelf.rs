@@ -8,13 +8,13 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::check::jury::Jury;
 use crate::glossary::names;
-use crate::plan::Plan;
 use crate::plan::draw::draw;
+use crate::plan::Plan;
 use crate::plan::pin;
 use crate::run::checks;
 use crate::scenario::form::Repro;
 use crate::scenario::layers;
-use crate::scenario::library::{Library, Located, cell_of, located};
+use crate::scenario::library::{Library, Located, cell_of, located, resolve_with_warnings};
 use crate::scenario::load::load_all;
 use crate::scenario::mix::Mix;
 use crate::scenario::model::Scenario;
@@ -110,6 +110,31 @@ pub(crate) fn input_files(settings: &Settings) -> Vec<PathBuf> {
         files.extend(found.into_iter().map(|(file, _)| file));
     }
     files.iter().flat_map(|file| layers::files(file)).collect()
+}
+
+/// The warnings of the scenarios that `settings` select, one line each, without repeats. A scenario
+/// that does not load has none: [`select`] reports its errors.
+pub(crate) fn warnings(settings: &Settings) -> Vec<String> {
+    let names = names();
+    let mut found = Vec::new();
+    for argument in &settings.scenarios {
+        found.extend(resolve_with_warnings(argument, &settings.set, &names).unwrap_or_default());
+    }
+    if settings.scenarios.is_empty()
+        && let (Ok(library), Ok(mix)) = (Library::standard(&names), mix(settings))
+    {
+        for scenario in mix.scenarios() {
+            found.extend(
+                library
+                    .load(&scenario.name, &settings.set)
+                    .unwrap_or_default(),
+            );
+        }
+    }
+    let mut seen = BTreeSet::new();
+    let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
+    let lines = warnings.map(ToString::to_string);
+    lines.filter(|line| seen.insert(line.clone())).collect()
 }
 
 /// Names a scenario by all that was read of it, and by the places where, because messages tell of
@@ -397,16 +422,22 @@ pub fn repro_of(plan: &Plan, origin: &Origin) -> Repro {
     }
 }
 
-/// Whether every scenario of the library can be read.
+/// Checks that every scenario of the library loads without a warning.
 ///
 /// # Errors
-/// What is wrong with those that cannot.
+/// The errors and warnings.
 pub fn check_library() -> Result<(), String> {
     let library = Library::standard(&names()).map_err(shown)?;
     let wrong: Vec<String> = library
         .names()
         .into_iter()
-        .filter_map(|name| library.get(name).err().map(shown))
+        .flat_map(|name| match library.load(name, &[]) {
+            Ok(found) => {
+                let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
+                warnings.map(|warning| warning.render(false)).collect()
+            }
+            Err(error) => vec![shown(error)],
+        })
         .collect();
     if wrong.is_empty() {
         Ok(())

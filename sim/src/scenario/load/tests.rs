@@ -30,7 +30,25 @@ fn errors_of(text: &str, sets: &[&str]) -> String {
 }
 
 fn good(body: &str) -> Scenario {
+    assert_eq!(warnings(body), "");
     parse("x", &format!("{HEAD}{body}"), &[], &names()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn warnings(body: &str) -> String {
+    let found = parse_with_warnings("x", &format!("{HEAD}{body}"), &[], &names());
+    let found = found.unwrap_or_else(|error| panic!("{error}"));
+    let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
+    warnings.map(|warning| warning.render(false)).collect()
+}
+
+/// Loading reports every part: as a warning if the first part starts with `warning: `, and as an
+/// error otherwise.
+fn reports(body: &str, parts: &[&str]) {
+    if parts[0].starts_with("warning: ") {
+        says(&warnings(body), parts);
+    } else {
+        says(&errors(body), parts);
+    }
 }
 
 /// Every part of the message is there.
@@ -347,7 +365,7 @@ fn a_step_has_exactly_one_verb() {
         &["both `at` and `after`"],
     );
     says(
-        &errors("[workload]\n[[step]]\nhold = \"1s\"\nsleep = \"1s\"\n"),
+        &warnings("[workload]\n[[step]]\nhold = \"1s\"\nsleep = \"1s\"\n"),
         &["a `hold` without a fault"],
     );
     says(
@@ -361,8 +379,8 @@ fn a_step_has_exactly_one_verb() {
         &["both `within` and `for`"],
     );
     says(
-        &errors("[workload]\n[[step]]\nexpect = { caught-up = \"all\", for = \"1s\" }\n"),
-        &["`caught-up` all the time", "write `within`"],
+        &warnings("[workload]\n[[step]]\nexpect = { caught-up = \"all\", for = \"1s\" }\n"),
+        &["`for` is replaced by `within`", "write `within`"],
     );
 }
 
@@ -400,7 +418,7 @@ fn phases_follow_each_other() {
         &["the end comes before", "x.toml:8:8"],
     );
     says(
-        &errors("[workload]\n[heal]\nat = \"10s\"\n[[step]]\nat = \"11s\"\nkill = \"r1\"\n"),
+        &warnings("[workload]\n[heal]\nat = \"10s\"\n[[step]]\nat = \"11s\"\nkill = \"r1\"\n"),
         &["a step after the heal"],
     );
     says(
@@ -415,7 +433,7 @@ fn phases_follow_each_other() {
         &["1us is out of bounds", "at least 1ms apart"],
     );
     says(
-        &errors("[workload]\n[nemesis]\nevery = \"1s\"\nfault = []\n"),
+        &warnings("[workload]\n[nemesis]\nevery = \"1s\"\nfault = []\n"),
         &["a nemesis without faults"],
     );
     says(
@@ -499,28 +517,6 @@ fn a_run_has_a_purpose() {
     says(
         &errors("[workload]\nrate = \"5/s\"\nthink = \"1s\"\n"),
         &["both `rate` and `think`"],
-    );
-}
-
-#[test]
-fn values_are_as_large_as_is_said_or_refused() {
-    let of =
-        |size: &str| format!("[engine]\nsegment = \"4KiB\"\n[workload]\nvalue-size = \"{size}\"\n");
-    for (size, bytes) in [("0B", 0), ("1024B", 1024), ("1500B", 1500), ("1792B", 1792)] {
-        assert_eq!(draw(&good(&of(size)), 1).workload.value_size, bytes);
-    }
-    says(
-        &errors(&of("1000B..2KiB")),
-        &[
-            "values of 2KiB in segments of 4KiB",
-            "x.toml:7:14",
-            "write at most \"1792B\"",
-        ],
-    );
-    good("[workload]\nvalue-size = \"4KiB\"\n");
-    says(
-        &errors("[workload]\nvalue-size = \"5KiB\"\n"),
-        &["5KiB is out of bounds", "x.toml:5:14", "up to 4KiB"],
     );
 }
 

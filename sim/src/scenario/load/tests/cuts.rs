@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{errors, good, says};
+use super::{errors, good, reports, says, warnings};
 use crate::plan::Verb;
 use crate::plan::draw::draw;
 use crate::scenario::fault::{Fault, Partition};
@@ -13,17 +13,17 @@ fn a_shape_that_cuts_nothing_is_told_what_it_needs() {
         format!("[cluster]\nreplicas = {replicas}\n[workload]\n[[step]]\npartition = {partition}\n")
     };
     says(
-        &errors(&of("3", "\"ring\"")),
+        &warnings(&of("3", "\"ring\"")),
         &[
             "`ring` cuts nothing in a cluster of 3",
             "it needs 4 replicas",
         ],
     );
     let several = "{ shape = { pick = [\"ring\", \"chain\"] } }";
-    says(&errors(&of("3", several)), &["`ring` cuts nothing"]);
+    says(&warnings(&of("3", several)), &["`ring` cuts nothing"]);
     good(&of("{ pick = [3, 5] }", several));
     says(
-        &errors(&of(
+        &warnings(&of(
             "{ pick = [3, 5] }",
             "{ shape = { pick = [\"ring\", \"ring\"] } }",
         )),
@@ -96,7 +96,10 @@ fn what_is_over_at_once_has_no_hold_at_a_time_either() {
     let of = |head: &str| {
         format!("{head}[workload]\n[[step]]\nat = \"1s\"\nhold = \"1s\"\nbit-rot = 1\n")
     };
-    says(&errors(&of("")), &["`bit-rot` does not last", "x.toml:7:1"]);
+    says(
+        &warnings(&of("")),
+        &["`bit-rot` does not last", "x.toml:7:1"],
+    );
     // Of the nemesis everything has a length.
     good(&of("[repro]\nseed = 1\n"));
 }
@@ -109,10 +112,13 @@ fn a_single_replica_is_not_cut() {
              partition = {{ shape = {{ pick = [\"halves\", \"hub\"] }} }}\n"
         )
     };
-    let alone = errors(&of("1"));
+    let alone = warnings(&of("1"));
     says(
         &alone,
-        &["no shape fits a cluster of 1", "no links to others"],
+        &[
+            "`halves` cuts nothing in a cluster of 1",
+            "`hub` cuts nothing",
+        ],
     );
     assert!(!alone.contains("such as \"halves\""), "{alone}");
     good(&of("3"));
@@ -128,10 +134,10 @@ fn deaths_are_of_recoveries() {
         "boundary = { pick = [\"now\", \"in-recovery\"] }, deaths = 2",
     ));
     for (kill, part) in [
-        ("deaths = 2", "`deaths` are of recoveries"),
+        ("deaths = 2", "warning: `deaths` counts crashes"),
         (
             "boundary = \"in-step\", deaths = 2",
-            "`deaths` are of recoveries",
+            "warning: `deaths` counts crashes",
         ),
         (
             "boundary = \"in-recovery\", deaths = 0",
@@ -142,7 +148,7 @@ fn deaths_are_of_recoveries() {
             "1 to 100 recoveries",
         ),
     ] {
-        says(&errors(&of(kill)), &[part]);
+        reports(&of(kill), &[part]);
     }
 }
 
@@ -175,17 +181,23 @@ fn a_moment_is_of_a_message_or_of_a_file() {
         good(&of(right));
     }
     for (wrong, said) in [
-        ("when = { sends = \"acept\" }", "did you mean `accept`?"),
+        (
+            "when = { sends = \"acept\" }",
+            "warning: `acept` is not a kind",
+        ),
         ("when = { sent = \"accept\" }", "did you mean `sends`?"),
         ("when = {}", "none, or several"),
         (
             "when = { sends = \"any\", between = [\"write\", \"sync\"] }",
             "none, or several",
         ),
-        ("when = { sends = \"any\", file = \"log\" }", "no effect"),
+        (
+            "when = { sends = \"any\", file = \"log\" }",
+            "warning: a `file` in a trigger",
+        ),
         (
             "when = { disk = \"sync-dir\", file = \"log\" }",
-            "a `file` of no operation",
+            "warning: a `file` in a trigger",
         ),
         (
             "when = { disk = \"sync\", moment = \"first-ack\" }",
@@ -204,7 +216,7 @@ fn a_moment_is_of_a_message_or_of_a_file() {
             "a `when` and a `boundary`",
         ),
     ] {
-        says(&errors(&of(wrong)), &[said]);
+        reports(&of(wrong), &[said]);
     }
 }
 
@@ -276,17 +288,20 @@ fn a_share_of_the_clients_is_of_shapes_that_part_some() {
         (
             2,
             "shape = \"chain\", clients = \"half\"",
-            ["`chain` parts no clients", "`isolate-leader`"],
+            ["warning: `clients` in a partition", "`isolate-leader`"],
         ),
         (
             2,
             "shape = { pick = [\"chain\", \"hub\"] }, clients = \"half\"",
-            ["of no shape that parts them", "`halves`"],
+            ["warning: `clients` in a partition", "`isolate-leader`"],
         ),
         (
             2,
             "groups = [[\"r1\"], [\"r2\"]], clients = \"half\"",
-            ["of no shape that parts them", "in `groups` they are named"],
+            [
+                "warning: `clients` in a partition",
+                "name the clients in `groups`",
+            ],
         ),
         (
             2,
@@ -298,12 +313,7 @@ fn a_share_of_the_clients_is_of_shapes_that_part_some() {
             "shape = \"isolate-leader\", clients = 1",
             ["the number", "\"half\""],
         ),
-        (
-            0,
-            "shape = \"isolate-leader\", clients = \"half\"",
-            ["where it may have none", "`groups`"],
-        ),
     ] {
-        says(&errors(&of(clients, partition)), &parts);
+        reports(&of(clients, partition), &parts);
     }
 }

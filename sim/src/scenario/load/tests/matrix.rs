@@ -67,10 +67,11 @@ fn what_is_wrong_with_a_value_is_told_where_it_stands() {
         &["not a list of values", "`cluster.replicas = [3, 5]`"],
     );
     says(
-        &errors(
-            "[workload]\n[matrix]\ncluster.replicas = [3, 1]\n[[step]]\npartition = \"halves\"\n",
-        ),
-        &["cuts nothing", "so it is with cluster.replicas=1"],
+        &errors("[workload]\n[matrix]\ncluster.replicas = [3, 1]\n[[step]]\nkill = \"r2\"\n"),
+        &[
+            "there is no replica `r2`",
+            "so it is with cluster.replicas=1",
+        ],
     );
     says(
         &errors("[workload]\n[matrix]\nengine.batch = [2, \"2\"]\n"),

@@ -1,6 +1,6 @@
 //! Names that scenarios use and others define.
 
-use super::{HEAD, errors, errors_of, good, says};
+use super::{HEAD, errors, errors_of, good, parse_with_warnings, says, warnings};
 use crate::glossary::names;
 use crate::scenario::embedded;
 use crate::scenario::load::parse;
@@ -8,8 +8,8 @@ use crate::scenario::names::SubjectNames;
 
 #[test]
 fn an_unknown_name_is_underlined_and_the_right_one_suggested() {
-    let message = errors("[workload]\n[checks]\nmilestones = [\"halted\", \"leader-chnged\"]\n");
-    let picture = "error: `leader-chnged` is not a milestone
+    let message = warnings("[workload]\n[checks]\nmilestones = [\"halted\", \"leader-chnged\"]\n");
+    let picture = "warning: `leader-chnged` is not a milestone
  --> scenarios/x.toml:6:25
   |
 6 | milestones = [\"halted\", \"leader-chnged\"]
@@ -62,7 +62,7 @@ fn a_kind_of_messages_is_one_of_the_subjects() {
              delay = {{ by = \"1s\", kind = \"{kind}\" }}\n"
         )
     };
-    let message = errors(&of("", "acepted"));
+    let message = warnings(&of("", "acepted"));
     says(
         &message,
         &[
@@ -123,15 +123,15 @@ fn kinds_are_one_or_several_or_any_and_picked() {
         "{ pick = [\"accept\", [\"promis\"]] }",
     ] {
         says(
-            &errors(&of(wrong)),
+            &warnings(&of(wrong)),
             &[
                 "`promis` is not a kind of messages",
                 "did you mean `promise`?",
             ],
         );
     }
-    says(&errors(&of("\"al\"")), &["known: accept, accepted, any,"]);
-    says(&errors(&of("[\"any\"]")), &["`any` is not a kind"]);
+    says(&warnings(&of("\"al\"")), &["known: accept, accepted, any,"]);
+    says(&warnings(&of("[\"any\"]")), &["`any` is not a kind"]);
     says(
         &errors(&of("[]")),
         &["messages of no kind", "kind = \"any\""],
@@ -174,26 +174,27 @@ fn a_scenario_of_no_engine_may_name_what_others_have() {
         let read = parse(name, text, &[], &names);
         assert!(read.is_ok(), "{read:?}");
     }
+    let warning = |body: &str| {
+        let found = parse_with_warnings("x", body, &[], &names).expect("it loads");
+        found[0].warnings.first().map(ToString::to_string)
+    };
     let lose = |kind: &str, more: &str| {
         let body = format!("{more}[[step]]\nhold = \"1s\"\nlose = {{ kind = \"{kind}\" }}\n");
         let body = format!("{HEAD}{body}[workload]\nclients = 2\noperations = 20\n");
-        parse("x", &body, &[], &names)
+        warning(&body)
     };
-    assert!(lose("copied", "").is_ok() && lose("accept", "").is_ok());
-    assert!(lose("nobody's", "").is_err());
-    let refused = lose("accept", "subject = \"guest\"\n").expect_err("it has no such message");
-    says(
-        &refused.to_string(),
-        &["`accept` is not a kind of messages"],
-    );
+    assert!(lose("copied", "").is_none() && lose("accept", "").is_none());
+    assert!(lose("nobody's", "").is_some());
+    let unknown = lose("accept", "subject = \"guest\"\n").expect("it has no such message");
+    says(&unknown, &["`accept` is not a kind of messages"]);
     // Its reproducers hold the library's faults.
     let run = "[repro]\nseed = 1\nsubject = \"guest\"\n";
-    assert!(lose("accept", run).is_ok());
-    assert!(lose("nobody's", run).is_err());
+    assert!(lose("accept", run).is_none());
+    assert!(lose("nobody's", run).is_some());
     let rot = |file: &str, more: &str| {
         let body = format!("{more}[[step]]\nbit-rot = {{ replicas = 1, files = \"{file}\" }}\n");
         let body = format!("{HEAD}{body}[workload]\nclients = 2\noperations = 20\n");
-        parse("x", &body, &[], &names).is_ok()
+        warning(&body).is_none()
     };
     assert!(rot("mine", "") && rot("log-", "") && rot("log-", run));
     assert!(!rot("log-", "subject = \"guest\"\n") && !rot("nobody's", ""));

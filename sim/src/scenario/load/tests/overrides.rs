@@ -4,14 +4,16 @@ use super::*;
 
 #[test]
 fn an_override_names_one_thing_and_says_how_it_goes() {
-    let wrong = |body: &str| errors(&format!("[workload]\n[[override]]\n{body}\n"));
     let message = "message = { from = \"r1\", to = \"r2\"";
     for (body, parts) in [
         (
             "lost = true".to_owned(),
             ["needs either `message` or `disk`", "kind = \"accept\""],
         ),
-        (format!("{message} }}"), ["changes nothing", "`copy-after`"]),
+        (
+            format!("{message} }}"),
+            ["warning: an override that changes nothing", "`copy-after`"],
+        ),
         (
             format!("{message}, nth = 0 }}\nlost = true"),
             ["0 is out of bounds", "counts from 1"],
@@ -41,11 +43,11 @@ fn an_override_names_one_thing_and_says_how_it_goes() {
         ),
         (
             format!("{message} }}\nlost = true\ndelay = \"1ms\""),
-            ["what is lost never arrives", "x.toml:8:9"],
+            ["warning: a lost message never arrives", "x.toml:8:9"],
         ),
         (
             format!("{message} }}\nlost = true\nintact = true"),
-            ["what is lost never arrives", "x.toml:8:10"],
+            ["warning: a lost message never arrives", "x.toml:8:10"],
         ),
         (
             "message = { from = \"r1\", to = \"r1\" }\nlost = true".to_owned(),
@@ -68,7 +70,7 @@ fn an_override_names_one_thing_and_says_how_it_goes() {
             ["a message's key for a disk", "`takes` and `fails`"],
         ),
     ] {
-        says(&wrong(&body), &parts);
+        reports(&format!("[workload]\n[[override]]\n{body}\n"), &parts);
     }
     let body = "disk = { replica = \"r3\", op = \"sync\", nth = 4 }\nfails = true";
     let read = good(&format!("[workload]\n[[override]]\n{body}\n"));

@@ -1,6 +1,6 @@
 //! Whom a verb is about, and what comes of that in a plan.
 
-use super::{errors, good, says};
+use super::{good, reports, says, warnings};
 use crate::glossary::names;
 use crate::ids::Node;
 use crate::plan::draw::draw;
@@ -106,7 +106,10 @@ fn what_cannot_be_meant_is_refused() {
         ),
         (
             "bit-rot = \"last-holder\"",
-            ["the budget spares the last holder", "budget = \"none\""],
+            [
+                "warning: the budget spares the last holder",
+                "budget = \"none\"",
+            ],
         ),
         (
             "pause = \"last-holdr\"",
@@ -164,10 +167,10 @@ fn what_cannot_be_meant_is_refused() {
             ["unknown key `lagg`", "did you mean `lag`?"],
         ),
     ] {
-        says(&errors(&of(&format!("[[step]]\n{step}\n"))), &parts);
+        reports(&of(&format!("[[step]]\n{step}\n")), &parts);
     }
     says(
-        &errors("[cluster]\nreplicas = 2\n[workload]\n[[step]]\npause = \"minority\"\n"),
-        &["a minority of 2", "nobody"],
+        &warnings("[cluster]\nreplicas = 2\n[workload]\n[[step]]\npause = \"minority\"\n"),
+        &["a cluster of 2 has no minority"],
     );
 }

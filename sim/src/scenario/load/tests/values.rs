@@ -82,7 +82,7 @@ time = \"10ms\"
         says(&message, &[place, part]);
     }
     // No more than that: nothing is said of what a wrong value would have made of the rest.
-    let count = message.matches("error: ").count();
+    let count = message.matches("error: ").count() + message.matches("warning: ").count();
     assert_eq!(count, places.len() + 1, "{message}");
     says(&message, &["the key `replicas` is missing"]);
 }
@@ -162,7 +162,7 @@ fn no_value_is_refused_in_the_words_of_others() {
 }
 
 #[test]
-fn what_can_never_do_anything_is_refused() {
+fn what_can_never_do_anything_is_a_warning() {
     let step = |fault: &str| format!("[workload]\n[[step]]\n{fault}\n");
     for (fault, part) in [
         (
@@ -174,15 +174,15 @@ fn what_can_never_do_anything_is_refused() {
             "to itself",
         ),
         ("clog = { from = [\"r2\"], to = \"r2\" }", "to itself"),
-        ("duplicate = { rate = \"0%\" }", "whose `rate` is nothing"),
+        ("duplicate = { rate = \"0%\" }", "whose `rate` is zero"),
         (
             "sync-failure = { replicas = 1, rate = \"0%\" }",
-            "whose `rate` is nothing",
+            "whose `rate` is zero",
         ),
-        ("slow-link = { by = \"0s\" }", "whose `by` is nothing"),
+        ("slow-link = { by = \"0s\" }", "whose `by` is zero"),
         (
             "slow-disk = { replicas = 1, by = \"0ms\" }",
-            "whose `by` is nothing",
+            "whose `by` is zero",
         ),
         (
             "bit-rot = { replicas = 1, files = \"lgo\" }",
@@ -192,14 +192,14 @@ fn what_can_never_do_anything_is_refused() {
             "kill = { replicas = 1, when = { between = [\"write\", \"sync\"], file = \"data\" } }",
             "no file of this engine begins with `data`",
         ),
-        ("hold = \"0s\"\npause = 1", "over when it begins"),
+        ("hold = \"0s\"\npause = 1", "ends when it begins"),
         (
             "partition = { groups = [[\"c1\"], [\"c2\"]] }",
             "a partition among clients",
         ),
         ("resume = \"all\"", "a `resume` where nothing pauses"),
     ] {
-        says(&errors(&step(fault)), &[part, "x.toml:6:"]);
+        says(&warnings(&step(fault)), &[part, "x.toml:6:"]);
     }
     for fault in [
         "lose = { from = \"r1\", to = [\"r1\", \"r2\"] }",
@@ -227,27 +227,27 @@ fn what_can_never_do_anything_is_refused() {
 }
 
 #[test]
-fn what_can_never_matter_is_refused() {
+fn what_can_never_matter_is_reported() {
     for (lines, part) in [
         ("[engine]\nscrub = \"1ns\"", "read without a rest"),
         (
             "[checks]\nmilestones = [\"damage-found\"]\n[engine]\nscrub = \"0s\"",
-            "`damage-found` with scrub = 0",
+            "warning: the milestone `damage-found` with scrub = 0",
         ),
         (
             "[[step]]\nrestart = \"all\"",
-            "a `restart` where nothing is ever down",
+            "warning: a `restart` where nothing is ever down",
         ),
         (
             "[[step]]\nat = \"5s\"\npause = 1\n[[step]]\nat = \"2s..3s\"\nkill = 1",
-            "a step at 3s behind one at 5s",
+            "warning: a step at 3s behind one at 5s",
         ),
     ] {
-        says(&errors(&format!("[workload]\n{lines}\n")), &[part]);
+        reports(&format!("[workload]\n{lines}\n"), &[part]);
     }
     says(
-        &errors("[workload]\nclients = 2\nsticky = 3\n"),
-        &["3 of 2 clients", "write at most 2"],
+        &warnings("[workload]\nclients = 2\nsticky = 3\n"),
+        &["3 sticky clients in a workload of 2", "write at most 2"],
     );
     says(
         &errors("[workload]\nclients = 2\nidle = [\"c1\", \"c2\"]\n"),
@@ -263,9 +263,9 @@ fn what_is_asked_can_be_done_in_time() {
         format!("[workload]\noperations = {operations}\nrate = \"1000000/s\"\n{end}")
     };
     says(
-        &errors(&of("10_000_000", "")),
+        &warnings(&of("10_000_000", "")),
         &[
-            "10000000 operations in 5000000 events",
+            "10000000 operations do not fit in 5000000 events",
             "x.toml:5:14",
             "at most 2500000",
         ],
@@ -275,35 +275,52 @@ fn what_is_asked_can_be_done_in_time() {
 }
 
 #[test]
-fn what_takes_no_time_is_refused() {
+fn what_takes_no_time_is_reported() {
     for (line, help) in [
-        ("[end]\ntime = \"0s\"", "a run lasts 1ms or more"),
+        ("[end]\ntime = \"0s\"", "warning: 0s is replaced by 1ms"),
         (
             "[heal]\nprogress-within = \"0s..10s\"",
-            "1ms or more to make progress",
+            "warning: 0s is replaced by 1ms",
         ),
         (
             "[heal]\nfirst-answer-within = \"0s\"",
             "1ms or more for its first answer",
         ),
     ] {
-        let message = errors(&format!("[workload]\n{line}\n"));
-        says(&message, &["out of bounds", "x.toml:6:", help]);
+        reports(&format!("[workload]\n{line}\n"), &[help, "x.toml:6:"]);
     }
 }
 
 #[test]
 fn segments_are_whole_blocks() {
     says(
-        &errors("[workload]\n[engine]\nsegment = \"5000B\"\n"),
-        &["not a multiple of 4KiB", "\"8KiB\""],
+        &warnings("[workload]\n[engine]\nsegment = \"5000B\"\n"),
+        &["a segment is a multiple of 4KiB", "\"8KiB\""],
     );
     says(
-        &errors("[workload]\n[engine]\nsegment-after-restart = \"4KiB..9KiB\"\n"),
-        &["not a multiple of 4KiB", "\"12KiB\""],
+        &warnings("[workload]\n[engine]\nsegment-after-restart = \"4KiB..9KiB\"\n"),
+        &["a segment is a multiple of 4KiB", "\"12KiB\""],
     );
     says(
         &errors("[workload]\n[engine]\nsegment = \"1KiB\"\n"),
         &["1KiB is out of bounds"],
+    );
+}
+
+#[test]
+fn values_are_as_large_as_is_said_or_capped() {
+    let of =
+        |size: &str| format!("[engine]\nsegment = \"4KiB\"\n[workload]\nvalue-size = \"{size}\"\n");
+    for (size, bytes) in [("0B", 0), ("1024B", 1024), ("1500B", 1500), ("1792B", 1792)] {
+        assert_eq!(draw(&good(&of(size)), 1).workload.value_size, bytes);
+    }
+    says(
+        &warnings(&of("1000B..2KiB")),
+        &["2KiB is replaced by 1792B", "x.toml:7:14", "half a segment"],
+    );
+    good("[workload]\nvalue-size = \"4KiB\"\n");
+    says(
+        &warnings("[workload]\nvalue-size = \"5KiB\"\n"),
+        &["5KiB is replaced by 4KiB", "x.toml:5:14", "at most 4KiB"],
     );
 }

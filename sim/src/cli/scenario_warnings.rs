@@ -1,0 +1,21 @@
+//! Prints the scenario warnings of a command that runs scenarios.
+
+use crate::cli::terminal::{invocation, warn};
+use crate::sweep::settings::Settings;
+use crate::sweep::shelf;
+
+/// One `--set` can cause a warning in every scenario of the library.
+const SHOWN_MAX: usize = 10;
+
+/// Prints the warnings of the scenarios that `settings` select to standard error.
+pub(super) fn warn_about_scenarios(settings: &Settings) {
+    let warnings = shelf::warnings(settings);
+    warnings.iter().take(SHOWN_MAX).for_each(|line| warn(line));
+    if warnings.len() > SHOWN_MAX {
+        warn(&format!(
+            "and {} more: `{} scenario check` shows all",
+            warnings.len() - SHOWN_MAX,
+            invocation()
+        ));
+    }
+}

@@ -1,0 +1,262 @@
+//! Faults, and keys of faults, that can have no effect.
+
+use std::ops::Range;
+
+use toml::Spanned;
+
+use crate::scenario::fault::{Boundary, Cut, DiskWork};
+use crate::scenario::fault_form::{Parted, PartitionForm, WhenForm};
+use crate::scenario::form::{FileForm, Maybe};
+use crate::scenario::model::is_unlimited;
+use crate::scenario::problem::{Problem, Source};
+use crate::scenario::select::{Member, Select};
+use crate::scenario::units::{Count, Time, Unit};
+use crate::scenario::value::{Choice, Ranged, name};
+use crate::scenario::verbs::FaultForm;
+use crate::scenario::workload;
+
+/// A fault of a step or of the nemesis, with its place in the source.
+pub(super) struct WrittenFault<'a> {
+    pub fault: FaultForm,
+    place: Range<usize>,
+    hold: &'a Maybe<Ranged<Time>>,
+}
+
+/// All faults of a file.
+pub(super) fn written(file: &FileForm) -> Vec<WrittenFault<'_>> {
+    let steps = file.step.iter().map(Spanned::get_ref);
+    let steps = steps.map(|step| (step.clone().take_faults(), &step.hold));
+    let random = file.nemesis.iter().flat_map(|it| &it.get_ref().fault);
+    let random = random.map(Spanned::get_ref);
+    let random = random.map(|entry| (entry.clone().take_faults(), &entry.hold));
+    let each = steps.chain(random).flat_map(|(faults, hold)| {
+        let faults = faults.into_iter();
+        faults.map(move |(_, place, fault)| WrittenFault { fault, place, hold })
+    });
+    each.collect()
+}
+
+pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
+    let replicas = file.cluster.replicas.as_ref().map(Spanned::get_ref);
+    let workload = file.workload.as_ref().map(Spanned::get_ref);
+    let nemesis = file.nemesis.as_ref().map(Spanned::get_ref);
+    for written in written(file) {
+        let mut lint = FaultLint {
+            source,
+            smallest_cluster: replicas.map_or(3, Ranged::min),
+            largest_cluster: replicas.map_or(3, Ranged::max),
+            fewest_clients: workload.map_or(0, |it| workload::clients(it).min()),
+            has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
+            place: written.place,
+            warnings,
+        };
+        lint.targets(&written.fault);
+        lint.parameters(&written.fault);
+        lint.hold(&written.fault, written.hold);
+    }
+}
+
+/// Checks one fault against the cluster that it is injected into.
+struct FaultLint<'a> {
+    source: &'a Source,
+    smallest_cluster: i64,
+    largest_cluster: i64,
+    fewest_clients: i64,
+    has_damage_budget: bool,
+    place: Range<usize>,
+    warnings: &'a mut Vec<Problem>,
+}
+
+impl FaultLint<'_> {
+    fn warn(&mut self, title: impl Into<String>, help: impl Into<String>) {
+        self.warn_at(self.place.clone(), title, help);
+    }
+
+    fn warn_at(&mut self, place: Range<usize>, title: impl Into<String>, help: impl Into<String>) {
+        let warning = Problem::at(place, title, "no effect", help);
+        self.warnings.push(warning);
+    }
+
+    fn targets(&mut self, fault: &FaultForm) {
+        if link_ends(fault).is_some_and(|(from, to)| is_same_replica(from, to)) {
+            self.warn(
+                "a link from a replica to itself",
+                "replicas send nothing to themselves: change `from` or `to`, or remove one",
+            );
+        }
+        let mut selects = Vec::new();
+        fault.each_select(&mut |select| selects.push(select.clone()));
+        if selects.contains(&Select::Minority) && self.smallest_cluster < 3 {
+            self.warn(
+                format!("a cluster of {} has no minority", self.smallest_cluster),
+                "write `replicas = 3` or more in [cluster]",
+            );
+        }
+        if selects.contains(&Select::LastHolder) && fault.damages() && self.has_damage_budget {
+            self.warn(
+                "the budget spares the last holder",
+                "the redundancy budget never damages the last copy of a committed value: write \
+                 budget = \"none\" in [nemesis]",
+            );
+        }
+    }
+
+    fn parameters(&mut self, fault: &FaultForm) {
+        const RATE: &str = "20%";
+        const DELAY: &str = "1ms..20ms";
+        match fault {
+            FaultForm::Partition(form) => {
+                self.shapes(&form.0);
+                self.parted_clients(&form.0);
+                self.trigger(form.0.when.as_ref());
+            }
+            FaultForm::Kill(form) => {
+                self.deaths(&form.0.boundary, &form.0.deaths);
+                self.trigger(form.0.when.as_ref());
+            }
+            FaultForm::PowerLoss(form) => {
+                self.deaths(&form.0.boundary, &form.0.deaths);
+                self.trigger(form.0.when.as_ref());
+            }
+            FaultForm::Clog(form) => self.trigger(form.when.as_ref()),
+            FaultForm::SlowLink(form) => {
+                self.nonzero(&form.by, "by", DELAY);
+                self.trigger(form.when.as_ref());
+            }
+            FaultForm::ClockJump(form) => self.nonzero(&form.by, "by", "-2s..2s"),
+            FaultForm::Lose(form) | FaultForm::Corrupt(form) => {
+                self.nonzero(&form.rate, "rate", RATE);
+            }
+            FaultForm::Duplicate(form) => self.nonzero(&form.rate, "rate", RATE),
+            FaultForm::SyncFailure(form)
+            | FaultForm::WriteFailure(form)
+            | FaultForm::ReadFailure(form) => self.nonzero(&form.0.rate, "rate", RATE),
+            FaultForm::Delay(form) => self.nonzero(&form.by, "by", DELAY),
+            FaultForm::SlowDisk(form) | FaultForm::SlowCpu(form) => {
+                self.nonzero(&form.0.by, "by", DELAY);
+            }
+            _ => {}
+        }
+    }
+
+    fn hold(&mut self, fault: &FaultForm, hold: &Maybe<Ranged<Time>>) {
+        let Some(hold) = hold else { return };
+        // With a hold of 0 these restart the replica at once, which is a valid fault.
+        let restarts = matches!(
+            fault,
+            FaultForm::Kill(_) | FaultForm::PowerLoss(_) | FaultForm::DiskLoss(_)
+        );
+        if !restarts && !fault.is_instant() && hold.get_ref().max() == 0 {
+            let title = "a fault that ends when it begins";
+            self.warn_at(hold.span(), title, "write hold = \"500ms\"");
+        }
+    }
+
+    fn nonzero<U: Unit>(&mut self, value: &Ranged<U>, key: &str, example: &str) {
+        if value.min() == 0 && value.max() == 0 {
+            self.warn(
+                format!("a fault whose `{key}` is zero"),
+                format!("write {key} = \"{example}\""),
+            );
+        }
+    }
+
+    fn deaths(&mut self, boundary: &Choice<Boundary>, deaths: &Ranged<Count>) {
+        let is_in_recovery = |it: &Boundary| matches!(it, Boundary::InRecovery { .. });
+        if deaths.max() > 1 && !boundary.0.iter().any(is_in_recovery) {
+            self.warn(
+                "`deaths` counts crashes during recovery only",
+                "add boundary = \"in-recovery\", or remove `deaths`",
+            );
+        }
+    }
+
+    fn trigger(&mut self, when: Option<&WhenForm>) {
+        let Some(when) = when else { return };
+        let mut operations = when.disk.iter().flat_map(|disk| &disk.0);
+        let names_file = when.between.is_some() || operations.any(|it| *it != DiskWork::SyncDir);
+        if when.file.is_some() && !names_file {
+            self.warn(
+                "a `file` in a trigger that is not about a file",
+                "remove `file`, or write when = { disk = \"write\", file = \"log\" }",
+            );
+        }
+    }
+
+    fn shapes(&mut self, form: &PartitionForm) {
+        let cuts = shapes(form);
+        // A pick skips the shapes that do not fit the drawn cluster, so each only has to fit one.
+        let size = match cuts {
+            [_] => self.smallest_cluster,
+            _ => self.largest_cluster,
+        };
+        for cut in cuts.iter().filter(|cut| i64::from(cut.least()) > size) {
+            let (shape, least) = (name(*cut), cut.least());
+            self.warn_at(
+                self.source.find(self.place.clone(), shape),
+                format!("`{shape}` cuts nothing in a cluster of {size}"),
+                format!(
+                    "it needs {least} replicas or more: remove it, or write `replicas = {least}` \
+                     in [cluster]"
+                ),
+            );
+        }
+        let smallest = self.smallest_cluster;
+        if size > smallest && cuts.iter().map(|cut| i64::from(cut.least())).min() > Some(smallest) {
+            self.warn(
+                format!("no shape fits a cluster of {smallest}"),
+                "add a shape that fits it, or raise `replicas` in [cluster]",
+            );
+        }
+    }
+
+    fn parted_clients(&mut self, form: &PartitionForm) {
+        let members: Vec<&Member> = form.groups.iter().flatten().flatten().collect();
+        if !members.is_empty() && members.iter().all(|it| matches!(it, Member::Client(_))) {
+            self.warn(
+                "a partition among clients",
+                "clients send nothing to each other: add replicas to a side",
+            );
+        }
+        let Some(clients) = &form.clients else { return };
+        let parts_clients = |cut: &Cut| match clients {
+            Parted::Share(_) => cut.draws_clients(),
+            Parted::Named(_) => cut.parts_clients(),
+        };
+        if !shapes(form).iter().any(parts_clients) {
+            self.warn(
+                "`clients` in a partition that does not assign clients",
+                "use `isolate-leader` or `leader-in-minority`, or name the clients in `groups`",
+            );
+        } else if matches!(clients, Parted::Share(_)) && self.fewest_clients == 0 {
+            self.warn(
+                "a share of the workload's clients, but there may be none",
+                "add a [workload] with `clients`, or name the clients of the steps in `groups`",
+            );
+        }
+    }
+}
+
+fn shapes(form: &PartitionForm) -> &[Cut] {
+    form.shape.as_ref().map_or(&[], |shape| &shape.0)
+}
+
+/// The senders and receivers of a link or message fault.
+const fn link_ends(fault: &FaultForm) -> Option<(&Select, &Select)> {
+    match fault {
+        FaultForm::Clog(form) => Some((&form.from, &form.to)),
+        FaultForm::SlowLink(form) => Some((&form.from, &form.to)),
+        _ => match fault.aim() {
+            Some(aim) => Some((aim.from, aim.to)),
+            None => None,
+        },
+    }
+}
+
+fn is_same_replica(from: &Select, to: &Select) -> bool {
+    match (from, to) {
+        (Select::Leader, Select::Leader) => true,
+        (Select::Nodes(from), Select::Nodes(to)) => from.len() == 1 && from == to,
+        _ => false,
+    }
+}

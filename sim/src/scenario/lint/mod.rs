@@ -1,0 +1,104 @@
+//! Warnings about a scenario that loads but does not do what it says.
+//!
+//! A file that a released version accepted must keep loading, so a new rule about an existing key
+//! belongs here and not among the errors of [`check`](super::check).
+
+mod adjustments;
+mod faults;
+mod script;
+
+use toml::Spanned;
+
+use crate::scenario::constants::EVENTS;
+use crate::scenario::form::FileForm;
+use crate::scenario::problem::{Problem, Source};
+use crate::scenario::workload;
+
+/// The fewest events of one client operation: its request and its reply.
+const EVENTS_PER_OPERATION: i64 = 2;
+
+/// Replaces unsupported values in `file` by the nearest supported ones and returns all warnings.
+pub(super) fn apply(file: &mut FileForm, source: &Source) -> Vec<Problem> {
+    let mut warnings = Vec::new();
+    adjustments::apply(file, &mut warnings);
+    // A reproducer holds drawn values, and a draw such as a rate of 0% is not a mistake.
+    if file.repro.is_none() {
+        faults::check(file, source, &mut warnings);
+        script::check(file, source, &mut warnings);
+        warnings.extend(too_few_events(file));
+        warnings.extend(scrub_milestone_without_scrub(file));
+        warnings.extend(too_many_sticky_clients(file));
+        warnings.extend(nemesis_without_faults(file));
+        warnings.extend(
+            file.overrides
+                .iter()
+                .filter_map(super::overrides::ineffective),
+        );
+    }
+    warnings
+}
+
+fn too_few_events(file: &FileForm) -> Option<Problem> {
+    let operations = file.workload.as_ref()?.get_ref().operations.as_ref()?;
+    let most = operations.get_ref().max();
+    let events = file.end.events.as_ref().map_or(EVENTS, |it| *it.get_ref());
+    let needed = most.saturating_mul(EVENTS_PER_OPERATION);
+    (needed > events).then(|| {
+        Problem::at(
+            operations.span(),
+            format!("{most} operations do not fit in {events} events"),
+            "the run ends first",
+            format!(
+                "an operation takes at least {EVENTS_PER_OPERATION} events: ask for at most {}, or \
+                 write events = {needed} or more in [end]",
+                events / EVENTS_PER_OPERATION
+            ),
+        )
+    })
+}
+
+fn scrub_milestone_without_scrub(file: &FileForm) -> Option<Problem> {
+    let milestones = file.checks.milestones.as_ref()?;
+    let is_off = file.engine.scrub.as_ref()?.get_ref().max() == 0;
+    let is_required = milestones.get_ref().iter().any(|it| it == "damage-found");
+    (is_off && is_required).then(|| {
+        Problem::at(
+            milestones.span(),
+            "the milestone `damage-found` with scrub = 0",
+            "never reached",
+            "set `engine.scrub` above 0, or remove the milestone",
+        )
+    })
+}
+
+fn too_many_sticky_clients(file: &FileForm) -> Option<Problem> {
+    let workload = file.workload.as_ref().map(Spanned::get_ref)?;
+    let sticky = workload.sticky.as_ref()?;
+    let (asked, clients) = (sticky.get_ref().min(), workload::clients(workload).max());
+    (asked > clients).then(|| {
+        Problem::at(
+            sticky.span(),
+            format!("{asked} sticky clients in a workload of {clients}"),
+            "more than there are",
+            format!("write at most {clients}"),
+        )
+    })
+}
+
+fn nemesis_without_faults(file: &FileForm) -> Option<Problem> {
+    let nemesis = file.nemesis.as_ref()?;
+    nemesis.get_ref().every.as_ref()?;
+    let faults = nemesis.get_ref().fault.iter().map(Spanned::get_ref);
+    let mut weights = faults.map(|fault| fault.weight.as_ref().map_or(1, |it| *it.get_ref()));
+    weights.all(|weight| weight == 0).then(|| {
+        Problem::at(
+            nemesis.span(),
+            "a nemesis without faults",
+            "no effect",
+            "add a [[nemesis.fault]] with a weight above 0",
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,97 @@
+//! Script steps that can have no effect, or that do not run at the time that they name.
+
+use toml::Spanned;
+
+use super::faults::written;
+use crate::scenario::form::FileForm;
+use crate::scenario::problem::{Problem, Source};
+use crate::scenario::units::{Time, show};
+use crate::scenario::verbs::{FaultForm, StepForm};
+
+pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
+    times(file, warnings);
+    let faults: Vec<FaultForm> = written(file).into_iter().map(|it| it.fault).collect();
+    let pauses = faults.iter().any(|it| matches!(it, FaultForm::Pause(_)));
+    let stops = faults.iter().any(can_stop_a_process)
+        || !file.overrides.is_empty()
+        || file.disk.capacity.is_some();
+    for step in file.step.iter().map(Spanned::get_ref) {
+        warnings.extend(ignored_hold(step, source));
+        if let Some(resume) = step.resume.as_ref().filter(|_| !pauses) {
+            warnings.push(Problem::at(
+                source.key_of(resume.span(), "resume"),
+                "a `resume` where nothing pauses",
+                "no effect",
+                "add a `pause` step before it, or remove it: `restart` starts a stopped replica",
+            ));
+        }
+        if let Some(restart) = step.restart.as_ref().filter(|_| !stops) {
+            warnings.push(Problem::at(
+                source.key_of(restart.span(), "restart"),
+                "a `restart` where nothing is ever down",
+                "no effect",
+                "add a `kill` step before it, or remove it: `resume` ends a pause",
+            ));
+        }
+    }
+}
+
+fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
+    let heal = file.heal.at.as_ref().map(|at| at.get_ref().min());
+    let mut latest = 0;
+    for step in &file.step {
+        let Some(at) = step.get_ref().at.as_ref().map(Spanned::get_ref) else {
+            continue;
+        };
+        if at.max() < latest {
+            let [own, earlier] = [at.max(), latest].map(show::<Time>);
+            warnings.push(Problem::at(
+                step.span(),
+                format!("a step at {own} behind one at {earlier}"),
+                "runs late",
+                "steps run one after the other: list them in the order of their times",
+            ));
+        }
+        if let Some(heal) = heal.filter(|heal| at.max() >= *heal) {
+            warnings.push(Problem::at(
+                step.span(),
+                "a step after the heal",
+                "delays the heal",
+                format!(
+                    "the heal at {} waits for the script, then ends every fault at once: run the \
+                     step earlier, or heal later",
+                    show::<Time>(heal)
+                ),
+            ));
+        }
+        latest = latest.max(at.min());
+    }
+}
+
+fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
+    let hold = step.hold.as_ref()?;
+    let (title, help) = match step.clone().take_faults().first() {
+        Some((_, _, fault)) if !fault.is_instant() => return None,
+        Some((verb, ..)) => (format!("`{verb}` does not last"), "remove `hold`"),
+        None => (
+            "a `hold` without a fault".to_owned(),
+            "only a fault has a duration: remove `hold`",
+        ),
+    };
+    let place = source.key_of(hold.span(), "hold");
+    Some(Problem::at(place, title, "no effect", help))
+}
+
+/// Whether the fault can kill a process or make it halt.
+const fn can_stop_a_process(fault: &FaultForm) -> bool {
+    fault.damages()
+        || matches!(
+            fault,
+            FaultForm::Kill(_)
+                | FaultForm::PowerLoss(_)
+                | FaultForm::SyncFailure(_)
+                | FaultForm::WriteFailure(_)
+                | FaultForm::ReadFailure(_)
+                | FaultForm::DiskFull(_)
+        )
+}

@@ -1,0 +1,129 @@
+//! Each rule loads its scenario with one warning, and the scenario still runs and replays.
+
+use crate::glossary::names;
+use crate::plan::draw::draw;
+use crate::plan::pin::to_toml;
+use crate::run::{RunSpec, run};
+use crate::scenario::form::Repro;
+use crate::scenario::library::Library;
+use crate::scenario::load::{Loaded, parse_with_warnings};
+
+const HEAD: &str = "format = 1\ntitle = 't'\nwhy = 'w'\n";
+
+/// Loads `body` with a short workload and an early heal, unless it sets those keys itself.
+fn load(body: &str) -> Loaded {
+    let defaults = [
+        ("operations", "workload.operations=10"),
+        ("heal.at", "heal.at=1s"),
+    ];
+    let defaults = defaults.iter().filter(|(key, _)| !body.contains(key));
+    let sets: Vec<String> = defaults.map(|(_, set)| (*set).to_owned()).collect();
+    let found = parse_with_warnings("x", &format!("{HEAD}{body}"), &sets, &names());
+    found.unwrap_or_else(|error| panic!("{error}")).remove(0)
+}
+
+/// A scenario body, ` => `, and a part of its only warning. `;` stands for a line break.
+const RULES: &str = "\
+[[step]];partition = 'ring' => `ring` cuts nothing in a cluster of 3
+nemesis.every = '200ms';[[nemesis.fault]];partition.shape.pick = ['halves', 'ring'] => `ring` cuts nothing
+cluster.replicas = 1;[[step]];partition = 'halves' => `halves` cuts nothing in a cluster of 1
+cluster.replicas = '1..5';[[step]];partition.shape.pick = ['halves', 'ring'] => no shape fits a cluster of 1
+[[step]];partition.groups = [['c1'], ['c2']] => a partition among clients
+[[step]];partition = { shape = 'hub', clients = 'half' } => does not assign clients
+[[step]];partition = { shape = 'hub', order = ['r1', 'r2', 'r3'], clients = ['c1'] } => does not assign clients
+workload.clients = '0..2';[[step]];partition = { shape = 'halves', clients = 'all' } => there may be none
+[[step]];clog = { from = 'r1', to = 'r1' } => from a replica to itself
+[[step]];lose = { from = 'leader', to = 'leader' } => from a replica to itself
+[[step]];lose.rate = '0%' => `rate` is zero
+[[step]];duplicate.rate = '0%' => `rate` is zero
+[[step]];read-failure = { replicas = 1, rate = '0%' } => `rate` is zero
+[[step]];delay.by = '0s' => `by` is zero
+[[step]];slow-link.by = '0s' => `by` is zero
+[[step]];slow-cpu = { replicas = 1, by = '0s' } => `by` is zero
+[[step]];clock-jump = { replicas = 1, by = '0s' } => `by` is zero
+[[step]];hold = '0s';pause = 'r1' => ends when it begins
+[[step]];at = '1ms';hold = '1s';bit-rot = 'r1' => `bit-rot` does not last
+[[step]];hold = '1s';sleep = '1ms' => a `hold` without a fault
+[[step]];resume = 'r1' => where nothing pauses
+[[step]];restart = 'r1' => where nothing is ever down
+[[step]];at = '20ms';sleep = '0s';[[step]];at = '10ms';sleep = '0s' => a step at 10ms behind one at 20ms
+[[step]];at = '2s';kill = 'r1' => a step after the heal
+cluster.replicas = 2;[[step]];kill = 'minority' => a cluster of 2 has no minority
+[[step]];bit-rot = 'last-holder' => the budget spares the last holder
+[[step]];kill = { replicas = 'r1', deaths = 2 } => during recovery only
+[[step]];kill = { replicas = 'r1', when = { sends = 'accept', file = 'log' } } => not about a file
+[[step]];bit-rot = { replicas = 1, files = 'wal' } => no file of this engine begins with `wal`
+[[step]];delay = { kind = 'acept', by = '1ms' } => did you mean `accept`?
+[[step]];lose.kind = ['accept', 'promis'] => did you mean `promise`?
+checks.milestones = ['leader-change'] => did you mean `leader-changed`?
+engine.scrub = '0s';checks.milestones = ['damage-found'] => `damage-found` with scrub = 0
+workload.sticky = 9 => 9 sticky clients in a workload of 4
+workload.operations = 100;end.events = 150 => 100 operations do not fit in 150 events
+nemesis.every = '1s' => a nemesis without faults
+nemesis.every = '1s';[[nemesis.fault]];weight = 0;kill = 1 => a nemesis without faults
+[[override]];message = { from = 'r1', to = 'r2' } => an override that changes nothing
+[[override]];message = { from = 'r1', to = 'r2' };lost = true;delay = '1ms' => never arrives
+engine.segment = '4608B' => 4608B is replaced by 8KiB
+workload.value-size = '64KiB' => 64KiB is replaced by 4KiB
+engine.segment = '4KiB';workload.value-size = '1KiB..2KiB' => 2KiB is replaced by 1792B
+heal.progress-within = '0s..20s' => 0s is replaced by 1ms
+nemesis.every = '1s';[[nemesis.fault]];weight = 2000000;kill = 1 => 2000000 is replaced by 1000000
+[[step]];expect = { caught-up = 'all', for = '500ms' } => `for` is replaced by `within`
+network.loss = 5 => `5` is read as 5%";
+
+#[test]
+fn each_rule_warns_and_its_scenario_runs_and_replays() {
+    for rule in RULES.lines() {
+        let (body, expected) = rule.split_once(" => ").expect("a rule has both parts");
+        let loaded = load(&body.replace(';', "\n"));
+        let [warning] = &loaded.warnings[..] else {
+            panic!("{body}: {:#?}", loaded.warnings);
+        };
+        assert!(warning.to_string().contains(expected), "{body}: {warning}");
+        assert!(warning.render(false).starts_with("warning: "), "{body}");
+
+        let plan = draw(&loaded.scenario, 1);
+        let record = run(&RunSpec::new(plan.clone())).record;
+        assert!(!record.verdict.is_failure(), "{body}: {:?}", record.message);
+
+        let repro = Repro {
+            seed: 1,
+            ..Repro::default()
+        };
+        let pinned = parse_with_warnings("x", &to_toml(&plan, &repro), &[], &names());
+        let pinned = pinned.unwrap_or_else(|error| panic!("{body}: {error}"));
+        let again = run(&RunSpec::new(draw(&pinned[0].scenario, 1))).record;
+        assert_eq!(again.digest, record.digest, "{body}");
+    }
+}
+
+#[test]
+fn a_warning_names_its_file_and_line() {
+    let loaded = load("[[step]]\nresume = 'r1'\n");
+    let line = loaded.warnings[0].to_string();
+    assert!(line.starts_with("scenarios/x.toml:5: a `resume`"), "{line}");
+}
+
+#[test]
+fn effective_faults_and_drawn_values_get_no_warning() {
+    for body in [
+        "cluster.replicas = '3..5';[[step]];partition.shape.pick = ['halves', 'ring']",
+        "[[step]];lose.rate = '0%..5%'",
+        "[[step]];hold = '0s';kill = 'r1';[[step]];restart = 'r1'",
+        "[[step]];pause = 'r1';[[step]];resume = 'r1'",
+        "repro.seed = 1;[[step]];lose.rate = '0%'",
+    ] {
+        assert_eq!(load(&body.replace(';', "\n")).warnings, [], "{body}");
+    }
+}
+
+#[test]
+fn the_library_has_no_warnings() {
+    let library = Library::open(None, &names()).expect("the library is built in");
+    for name in library.names() {
+        let found = library.load(name, &[]).expect("the library is valid");
+        for loaded in found {
+            assert_eq!(loaded.warnings, [], "{name}");
+        }
+    }
+}
