@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::counts::entry;
+use crate::fault_entry::FaultEntry;
 use crate::record::{Deliveries, RunRecord};
 
 /// More states than this are not kept apart: a sample of them stands for all.
@@ -87,7 +88,8 @@ impl Reached {
     /// Adds a run.
     pub fn add(&mut self, record: &RunRecord) {
         let effective = record.faults.iter().filter(|(_, times)| **times > 0);
-        let kinds: Vec<&String> = effective.map(|(kind, _)| kind).collect();
+        let kinds = effective.map(|(kind, _)| kind);
+        let kinds: Vec<&String> = kinds.filter(|kind| !FaultEntry::is_key(kind)).collect();
         for (place, one) in kinds.iter().enumerate() {
             let met = entry(&mut self.fault_pairs, one);
             kinds[place..]

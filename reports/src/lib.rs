@@ -16,8 +16,10 @@ mod counts;
 pub mod coverage;
 pub mod difference;
 pub mod escape;
+mod fault_entry;
 pub mod figure;
 pub mod fingerprint;
+mod gaps;
 pub mod github;
 pub mod hunt;
 pub mod interval;
@@ -38,3 +40,5 @@ pub mod text;
 pub mod track;
 pub mod triage;
 pub mod waits;
+
+pub use fault_entry::FaultEntry;

@@ -13,7 +13,8 @@ pub struct ResultLine {
     /// The run.
     #[serde(flatten)]
     pub record: RunRecord,
-    /// The fault kinds that the run's plan contains, whether or not they took effect.
+    /// The fault kinds that the run's plan contains, whether or not they took effect, and the steps
+    /// and nemesis faults that they come from, such as `kill (step 2, line 14)`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub planned: Vec<String>,
     /// The run was made twice and the digests compared.

@@ -1,5 +1,6 @@
 //! A summary for a pull request or a CI page.
 
+use crate::fault_entry::FaultEntry;
 use crate::markdown_escape::{code_span, markdown_text, one_line, shortened};
 use crate::summary::{Summary, Vacuity, WithoutFailure};
 use crate::table::{self, bytes, count, duration, grouped, rounded};
@@ -51,7 +52,8 @@ pub fn summary(summary: &Summary, title: &str) -> String {
             out.push_str(&format!("- {}\n", markdown_text(&known.sentence())));
         }
     }
-    if !summary.vacuous.is_empty() {
+    let gaps = crate::gaps::notes(summary);
+    if !summary.vacuous.is_empty() || !gaps.is_empty() {
         out.push_str("\n## Never happened\n\n");
         for found in &summary.vacuous {
             // The sentence puts the name between single backticks.
@@ -63,17 +65,26 @@ pub fn summary(summary: &Summary, title: &str) -> String {
             };
             out.push_str(&format!("- {}\n", vacuity(&escaped)));
         }
+        // A note puts names between backticks. Escaping all of it also covers the scenario's name.
+        let escaped = gaps
+            .iter()
+            .map(|note| markdown_text(&note.replace('`', "'")));
+        out.extend(escaped.map(|note| format!("- {note}\n")));
     }
     out.push_str("\n## Scenarios\n\n");
     let rows: Vec<_> = summary
         .scenarios
         .iter()
         .map(|(name, totals)| {
+            let kinds = totals
+                .faults
+                .iter()
+                .filter(|(key, _)| !FaultEntry::is_key(key));
             vec![
                 markdown_text(name),
                 grouped(totals.runs),
                 grouped(totals.failed),
-                grouped(totals.faults.values().sum()),
+                grouped(kinds.map(|(_, times)| times).sum()),
             ]
         })
         .collect();

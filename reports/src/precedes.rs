@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::counts::entry;
+use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint;
 use crate::record::{RunRecord, Verdict};
 use crate::tally::said;
@@ -67,7 +68,7 @@ impl Compared {
     fn add(&mut self, record: &RunRecord) {
         self.runs += 1;
         let came = record.faults.iter().chain(&record.milestones);
-        for (name, _) in came.filter(|(_, times)| **times > 0) {
+        for (name, _) in came.filter(|(name, times)| **times > 0 && !FaultEntry::is_key(name)) {
             *entry(&mut self.came, name) += 1;
         }
     }

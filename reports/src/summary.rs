@@ -141,11 +141,11 @@ pub struct ScenarioTotals {
     /// Runs with the failure that the scenario expects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<u64>,
-    /// Fault kind: runs whose plan contained it.
+    /// Fault kind, step or nemesis fault: runs whose plan contained it.
     pub planned: BTreeMap<String, u64>,
-    /// Fault kind: times it took effect.
+    /// Fault kind, step or nemesis fault: times it took effect.
     pub faults: BTreeMap<String, u64>,
-    /// Milestone: runs that reached it.
+    /// Milestone: runs that reached it. A required milestone that no run reached has 0.
     pub milestones: BTreeMap<String, u64>,
     /// Check: how often it looked. Contracts are not counted.
     #[serde(default)]

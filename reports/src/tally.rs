@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use crate::counts::entry;
 use crate::coverage::Reached;
+use crate::fault_entry::FaultEntry;
 use crate::fingerprint::fingerprint;
 use crate::interval::upper95;
 use crate::known::Known;
@@ -331,11 +332,20 @@ impl Tally {
             for (kind, some) in &totals.operations {
                 entry(&mut operations, kind).add(some);
             }
-            for (kind, times) in &totals.faults {
+            for (kind, times) in totals
+                .faults
+                .iter()
+                .filter(|(key, _)| !FaultEntry::is_key(key))
+            {
                 *entry(&mut faults, kind) += times;
             }
             for (name, runs) in &totals.milestones {
                 *entry(&mut milestones, name) += runs;
+            }
+        }
+        for (name, totals) in &mut scenarios {
+            for milestone in demands.get(name).iter().flat_map(|it| &it.milestones) {
+                totals.milestones.entry(milestone.clone()).or_insert(0);
             }
         }
         let [mut first, mut later] = <[Collected; 2]>::default();
@@ -459,9 +469,12 @@ impl Tally {
             let demanded = faults.chain(milestones).chain(checks).chain(operations);
             for (what, name, runs, came) in demanded {
                 let came = came.copied().unwrap_or(0);
-                let sum = all.entry((what, name)).or_default();
-                sum.0 += runs;
-                sum.1 += came;
+                // The key of a step or nemesis fault has a meaning only within its scenario.
+                if !FaultEntry::is_key(name) {
+                    let sum = all.entry((what, name)).or_default();
+                    sum.0 += runs;
+                    sum.1 += came;
+                }
                 if is_below_floor(what, runs, came) {
                     found.push(Vacuity {
                         what: what.to_owned(),

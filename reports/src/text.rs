@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use crate::coverage::Coverage;
+use crate::fault_entry::FaultEntry;
 use crate::interval::upper95;
 use crate::record::{Deliveries, Verdict};
 use crate::summary::{CHECKS_IN, Ending, Summary, Vacuity};
@@ -56,6 +57,11 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     if !idle.is_empty() && summary.ending() == Ending::Passed {
         lines.push(format!("  {} took effect in no run", idle.join(", ")));
     }
+    lines.extend(
+        crate::gaps::notes(summary)
+            .iter()
+            .map(|note| format!("  {note}")),
+    );
     lines.push(format!(
         "  {} and {} in {} of CPU{}; {} made twice, {} mismatched; digest {}",
         count(summary.events, "event"),
@@ -83,7 +89,8 @@ fn idle_faults(summary: &Summary) -> Vec<&str> {
         .flat_map(|one| one.planned.keys());
     let planned: BTreeSet<&str> = planned.map(String::as_str).collect();
     let is_idle = |kind: &&str| summary.faults.get(*kind).is_none_or(|times| *times == 0);
-    planned.into_iter().filter(is_idle).collect()
+    let kinds = planned.into_iter().filter(|key| !FaultEntry::is_key(key));
+    kinds.filter(is_idle).collect()
 }
 
 /// All that a sweep added up.

@@ -27,6 +27,7 @@ use crate::check::suite::Suite;
 use crate::choices::overrides::Override;
 use crate::choices::priorities::Priorities;
 use crate::choices::{Branch, Choices, Seeded, Strategy};
+use crate::ids::FaultNumber;
 use crate::panics::caught;
 use crate::plan::Plan;
 use crate::subject::catalog::{self, default_subject};
@@ -201,6 +202,11 @@ pub fn judges(check: &str, checks: Checks, jury: &Jury) -> bool {
 /// Runs a plan to its end and judges it. A subject that is not in the catalog is inconclusive.
 #[must_use]
 pub fn run(spec: &RunSpec) -> RunOutcome {
+    run_counting(spec, &mut BTreeMap::new())
+}
+
+/// As [`run`], and stores in `effects` how often each fault of the plan took effect.
+pub(crate) fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) -> RunOutcome {
     let Some(subject) = catalog::find(&spec.subject) else {
         let message = format!("there is no subject {:?}", spec.subject);
         let failure = Failure::undecided(Undecided::Subject, message);
@@ -219,9 +225,11 @@ pub fn run(spec: &RunSpec) -> RunOutcome {
     };
     // A plan with branches has found its way.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
-        run_branching(spec, subject, &court)
+        run_branching(spec, subject, &court, effects)
     } else {
-        run_judged(spec, subject, court())
+        let run = Run::completed(spec, subject, court());
+        *effects = run.world.effects_by_fault();
+        run.outcome(spec)
     }
 }
 
@@ -232,9 +240,11 @@ fn run_branching(
     spec: &RunSpec,
     subject: &'static dyn Subject,
     court: &dyn Fn() -> Court,
+    effects: &mut BTreeMap<FaultNumber, u64>,
 ) -> RunOutcome {
     let mut straight = Run::begin(spec, subject, court());
     let searched = branches::search(&mut straight);
+    *effects = straight.world.effects_by_fault();
     if let Some(branches) = searched.failed {
         let mut named = spec.clone();
         named.plan.branches.clone_from(&branches);
@@ -286,18 +296,21 @@ pub fn decisions(spec: &RunSpec) -> Vec<Override> {
 /// Runs a plan of this subject under this judge.
 #[must_use]
 pub fn run_judged<J: Judge>(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> RunOutcome {
-    let mut run = Run::begin(spec, subject, judge);
-    let outcome = caught(|| run.whole());
-    if let Err(panic) = outcome {
-        run.panicked(&panic);
-    }
-    run.outcome(spec)
+    Run::completed(spec, subject, judge).outcome(spec)
 }
 
 /// Checks of what replicas tell each other: there is nothing to compare where there is one.
 const AMONG_REPLICAS: [&str; 3] = [BeforeDurable::NAME, Convergence::NAME, Proposals::NAME];
 
 impl<J: Judge> Run<J> {
+    fn completed(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
+        let mut run = Self::begin(spec, subject, judge);
+        if let Err(panic) = caught(|| run.whole()) {
+            run.panicked(&panic);
+        }
+        run
+    }
+
     fn begin(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
         let setup = spec.setup();
         let plan = Arc::new(spec.plan_for(subject));
@@ -506,6 +519,8 @@ mod aimed;
 mod branching;
 #[cfg(test)]
 mod chained;
+#[cfg(test)]
+mod commands;
 #[cfg(test)]
 mod declared;
 #[cfg(test)]

@@ -4,6 +4,7 @@
 #![cfg(target_os = "linux")]
 
 mod command;
+mod no_effect;
 
 use std::process::Command;
 
@@ -206,15 +207,15 @@ fn scenarios_that_are_wrong() {
             "x.toml:7:11",
         ],
     );
-    refused(
-        &check("[workload]\noperations = 10_000_000\nrate = \"1000000/s\"\n"),
-        2,
-        &[
-            "10000000 operations in 5000000 events",
-            "x.toml:5:14",
-            "at most 2500000",
-        ],
-    );
+    let too_many = check("[workload]\noperations = 10_000_000\nrate = \"1000000/s\"\n");
+    assert_eq!(too_many.status, Some(0), "{}", too_many.said);
+    for part in [
+        "warning: 10000000 operations",
+        "x.toml:5:14",
+        "at most 2500000",
+    ] {
+        assert!(too_many.said.contains(part), "{}", too_many.said);
+    }
 }
 
 #[test]

@@ -3,10 +3,12 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use synod_reports::FaultEntry;
 use synod_reports::table::{self, count, grouped};
 
 use crate::cli::exit;
 use crate::cli::options::{Format, Global, WorkOptions, document, length};
+use crate::cli::scenario_warnings::warn_about_scenarios;
 use crate::cli::terminal::{self, fail, invocation, print, quoted, warn};
 use crate::cli::units;
 use crate::cli::which::several;
@@ -43,8 +45,8 @@ out alike, the fault changed nothing. Then each planted bug is tried in the firs
 a check catches it; a bug that is not caught there may be in more seeds, which `synod hunt \
 --scenario` measures.
 
-Exit 1 when an honest run failed; 3 when one came to no verdict; 4 when a fault changed nothing in any \
-run, or a milestone that the scenario asks for never came.")]
+Exit 1 when an honest run failed; 3 when one came to no verdict; 4 when a kind of fault changed no \
+run, a step or nemesis fault never took effect, or a required milestone was never reached.")]
 pub struct TryArgs {
     /// A file, or a name such as safety/weather-3
     scenario: String,
@@ -72,7 +74,7 @@ pub struct TryArgs {
         env = "SYNOD_BUG_SEEDS",
         value_name = "N",
         default_value_t = 3,
-        value_parser = clap::value_parser!(u64).range(1..=1_000_000),
+        value_parser = units::count::<u64>(1..=1_000_000),
     )]
     bug_seeds: u64,
     /// No further bug is tried after this time
@@ -152,6 +154,7 @@ fn plan(arguments: &TryArgs) -> Result<Plan, String> {
         ..Settings::default()
     };
     let selection = shelf::select(&settings)?;
+    warn_about_scenarios(&settings);
     let scenario = only(&arguments.scenario, &selection)?;
     let subject = shelf::subject_name(&settings, &scenario)?;
     let milestones = selection
@@ -292,7 +295,10 @@ fn text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
             .faults
             .iter()
             .map(|(kind, felt)| {
-                let changed = if felt.compared > 0 {
+                let is_entry = FaultEntry::is_key(kind);
+                let changed = if is_entry {
+                    String::new()
+                } else if felt.compared > 0 {
                     grouped(felt.changed)
                 } else {
                     "cannot be left out".to_owned()

@@ -5,9 +5,10 @@ use toml::Spanned;
 
 use crate::choices::CERTAIN;
 use crate::history::operation::Text;
-use crate::ids::Node;
+use crate::ids::{FaultNumber, Node};
 use crate::plan::budget::Budget;
 use crate::plan::dice::{Dice, Die, Place};
+use crate::plan::entries::{self, EntryDraw};
 use crate::plan::faults::Targets;
 use crate::plan::{
     Checks, Clock, Cluster, Disk, Distribution, End, Expectation, Expected, Heal, Healing, Knobs,
@@ -27,6 +28,15 @@ use crate::time::{Instant, Span};
 /// every machine.
 #[must_use]
 pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
+    draw_with_nemesis_entries(scenario, seed).0
+}
+
+/// The entries of the scenario file that the faults of this seed's plan are drawn from.
+pub(crate) fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
+    entries::draws(scenario, &draw_with_nemesis_entries(scenario, seed).1)
+}
+
+fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(FaultNumber, usize)>) {
     let dice = &mut Dice::new(seed).of_swarm(scenario.swarm);
     let replicas = u8::try_from(dice.at(Place::Replicas, 0).natural(&scenario.replicas()))
         .expect("a checked scenario has at most 9 replicas");
@@ -42,9 +52,10 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
         clients: workload.clients,
     };
     let mut script = Vec::new();
-    let mut nemesis = scenario.nemesis.as_ref().map_or_else(Vec::new, |nemesis| {
-        timeline::draw(nemesis, &targets, heal.at, scenario.numbered(), dice)
+    let random = scenario.nemesis.as_ref().map(|nemesis| {
+        timeline::draw_with_entries(nemesis, &targets, heal.at, scenario.numbered(), dice)
     });
+    let (mut nemesis, entries) = random.unwrap_or_default();
     steps(scenario, &targets, heal.at, dice, &mut script, &mut nemesis);
     nemesis.sort_by_key(|timed| timed.at);
     let (knobs, network, disk) = (
@@ -59,7 +70,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
         dice,
     )
     .min(heal.progress_within);
-    Plan {
+    let plan = Plan {
         scenario: scenario
             .repro
             .as_ref()
@@ -89,7 +100,8 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
             .repro
             .as_ref()
             .map_or_else(Vec::new, |repro| repro.strikes()),
-    }
+    };
+    (plan, entries)
 }
 
 /// The value of a key, or its default.

@@ -9,6 +9,7 @@
 pub mod budget;
 pub mod dice;
 pub mod draw;
+mod entries;
 pub mod faults;
 pub mod length;
 pub mod pin;
@@ -27,6 +28,8 @@ use crate::history::operation::Call;
 use crate::ids::{Client, FaultNumber, Node};
 use crate::scenario::fault::{DamageBudget, Fault, Moment, Outside, Who};
 use crate::time::{Instant, Span};
+
+pub use entries::EntryDraw;
 
 /// An explicit plan.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -715,7 +715,7 @@ fn what_fails_in_a_branch_alone_is_no_pass() {
         ..spec(testing::plan(3))
     };
     let court = || Court::new(3, None, Checks::Client, Jury::nobody());
-    let record = run_branching(&spec, &COPIED, &court).record;
+    let record = run_branching(&spec, &COPIED, &court, &mut BTreeMap::new()).record;
     assert_eq!(record.verdict, Verdict::Nondeterministic, "{record:?}");
 }
 

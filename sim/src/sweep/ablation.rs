@@ -88,6 +88,7 @@ fn by_fault(
     let kinds: BTreeSet<&str> = found
         .iter()
         .flat_map(|one| one.line.planned.iter().map(String::as_str))
+        .filter(|key| !synod_reports::FaultEntry::is_key(key))
         .collect();
     for kind in kinds {
         let targets: Vec<Target> = found

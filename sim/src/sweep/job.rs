@@ -1,6 +1,8 @@
 //! One run with everything that a sweep wants of it: its panics caught, its expected failure
 //! judged, its digest checked by a second run.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use synod_reports::fingerprint::split_site;
@@ -24,6 +26,7 @@ use crate::subject::catalog::{self, default_subject};
 use crate::subject::process::ProbeLevel;
 use crate::sweep::cost::cpu_of_this;
 use crate::sweep::endings::HARNESS;
+use crate::sweep::entry_counts;
 use crate::sweep::lost;
 use crate::sweep::settings::{Item, Judges, Keep, Settings};
 use crate::sweep::smaller::{Smaller, smaller};
@@ -133,7 +136,8 @@ pub fn execute(
             lost::line(&spec.plan.scenario, spec.plan.seed, check, String::new()),
         )
     } else {
-        let outcome = guarded(source, &spec);
+        let mut effects = BTreeMap::new();
+        let outcome = guard(&spec, || source.run_counting(&spec, &mut effects));
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let mut line = ResultLine::new(outcome.record.clone());
         line.strategy = Some(name(spec.plan.strategy).to_owned());
@@ -153,6 +157,8 @@ pub fn execute(
             .spacetime
             .as_deref()
             .map(|seen| page::of_run(&line.record, outcome.history.as_deref(), seen, rows));
+        let draws = source.entry_draws(&item.target, &spec.subject);
+        entry_counts::add(&mut line, &spec, &draws, &effects);
         Report {
             page,
             history: outcome.history,
@@ -389,7 +395,11 @@ fn judge_expected(
 
 /// Runs the plan. A panic that leaves the run becomes its verdict.
 fn guarded(source: &mut dyn Source, spec: &RunSpec) -> RunOutcome {
-    caught(|| source.run(spec)).unwrap_or_else(|panic| {
+    guard(spec, || source.run(spec))
+}
+
+fn guard(spec: &RunSpec, run: impl FnOnce() -> RunOutcome) -> RunOutcome {
+    caught(run).unwrap_or_else(|panic| {
         let blank = RunRecord::blank(&spec.plan.scenario, spec.plan.seed, Verdict::Panic);
         RunOutcome::of(RunRecord {
             check: Some("panic".to_owned()),

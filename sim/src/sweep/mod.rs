@@ -26,6 +26,7 @@ pub mod child;
 pub mod coordinator;
 pub mod cost;
 pub mod endings;
+mod entry_counts;
 #[cfg(test)]
 pub mod fake;
 pub mod file;

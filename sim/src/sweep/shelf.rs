@@ -8,10 +8,12 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::check::jury::Jury;
 use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::plan::Plan;
+use crate::ids::FaultNumber;
+use crate::plan::draw::{draw, entry_draws};
 use crate::plan::pin;
-use crate::run::checks;
+use crate::plan::{EntryDraw, Plan};
+use crate::run::{RunOutcome, RunSpec, checks, run_counting};
+use crate::scenario::embedded;
 use crate::scenario::form::Repro;
 use crate::scenario::layers;
 use crate::scenario::library::{Library, Located, cell_of, located, resolve_with_warnings};
@@ -20,7 +22,7 @@ use crate::scenario::mix::Mix;
 use crate::scenario::model::Scenario;
 use crate::scenario::problem::LoadError;
 use crate::subject::bug_card::{bugs, unknown};
-use crate::subject::catalog::{self, default_subject};
+use crate::subject::catalog::{self, default_subject, engine_of_the_library};
 use crate::subject::process::Subject;
 use crate::sweep::applying::{lacking, of_others};
 use crate::sweep::settings::{Judges, Settings, Target};
@@ -400,6 +402,32 @@ impl Source for Shelf {
 
     fn pin(&self, plan: &Plan, origin: &Origin) -> String {
         pin::to_toml(plan, &repro_of(plan, origin))
+    }
+
+    fn run_counting(
+        &mut self,
+        spec: &RunSpec,
+        effects: &mut BTreeMap<FaultNumber, u64>,
+    ) -> RunOutcome {
+        run_counting(spec, effects)
+    }
+
+    fn entry_draws(&mut self, target: &Target, subject: &str) -> Vec<EntryDraw> {
+        let (Target::Mix(seed) | Target::Scenario(_, seed)) = target else {
+            return Vec::new();
+        };
+        let Ok(scenario) = self.scenario_of(target) else {
+            return Vec::new();
+        };
+        // The built-in scenarios have triggers that only the built-in engine is sure to reach.
+        let file = cell_of(&scenario.name).0;
+        let is_borrowed = scenario.subject.is_none()
+            && subject != engine_of_the_library().name()
+            && embedded::FILES.iter().any(|(name, _)| *name == file);
+        if is_borrowed || scenario.repro.is_some() {
+            return Vec::new();
+        }
+        entry_draws(scenario, *seed)
     }
 }
 

@@ -7,7 +7,8 @@ use synod_reports::summary::Demand;
 
 use crate::check::jury::{EXPECTATION, Jury};
 use crate::choices::{CERTAIN, Strategy};
-use crate::plan::{Distribution, Network, Plan, Step, Verb};
+use crate::ids::FaultNumber;
+use crate::plan::{Distribution, EntryDraw, Network, Plan, Step, Verb};
 use crate::run::{Checks, RunOutcome, RunSpec};
 use crate::scenario::fault::{Fault, Moment, Who};
 use crate::subject::catalog::engine_of_the_library;
@@ -81,6 +82,22 @@ pub trait Source {
     /// Runs a plan.
     fn run(&mut self, spec: &RunSpec) -> RunOutcome {
         crate::run::run(spec)
+    }
+
+    /// As [`run`](Self::run), and stores in `effects` how often each fault of the plan took effect.
+    /// A source that has [`entry_draws`](Self::entry_draws) must override this.
+    fn run_counting(
+        &mut self,
+        spec: &RunSpec,
+        _effects: &mut BTreeMap<FaultNumber, u64>,
+    ) -> RunOutcome {
+        self.run(spec)
+    }
+
+    /// The steps and nemesis faults whose effects are counted separately when `subject` runs
+    /// `target`. By default effects are counted per kind of fault only.
+    fn entry_draws(&mut self, _target: &Target, _subject: &str) -> Vec<EntryDraw> {
+        Vec::new()
     }
 }
 
@@ -210,12 +227,15 @@ fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item
 
 /// Whether the steps of the script wait for what this subject shows. Where they do not, each is over
 /// at once or takes all its time, and its faults come when they need not find anything to do.
-fn sees_what_it_waits_for(plan: &Plan, subject: &dyn Subject) -> bool {
+pub(super) fn sees_what_it_waits_for(plan: &Plan, subject: &dyn Subject) -> bool {
     plan.script.iter().all(|step| is_shown(&step.verb, subject))
 }
 
 /// Whether a fault can change anything for this subject, or for any.
-fn can_strike(subject: Option<&dyn Subject>, beyond_contract: bool) -> impl Fn(&Fault) -> bool {
+pub(super) fn can_strike(
+    subject: Option<&dyn Subject>,
+    beyond_contract: bool,
+) -> impl Fn(&Fault) -> bool {
     let finds = finds_its_aim(subject);
     let timeless = subject.is_some_and(|subject| !subject.reads_wall_clock());
     let kept = subject.filter(|_| !beyond_contract);
@@ -333,7 +353,7 @@ fn weather(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::{FaultNumber, Node};
+    use crate::ids::Node;
     use crate::plan::Expectation;
     use crate::plan::{Step, When};
     use crate::scenario::fault::{Aim, Boundary, MessageFault, Spots, Who};

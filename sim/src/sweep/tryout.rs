@@ -1,8 +1,9 @@
 //! What a scenario does, for who wrote it: how many of its runs are distinct, whether each of its
 //! faults changes anything, which milestones come, and which planted bugs it catches.
 //!
-//! A fault is judged by pairs of runs: the same seed with it and without it. Everything else is
-//! decided as it was, so whatever is another between the two is the fault's doing.
+//! A kind of fault is judged by pairs of runs: the same seed with and without it. All other decisions
+//! stay the same, so the fault causes any difference. A single step or nemesis fault is judged by
+//! how often it took effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -10,6 +11,7 @@ use std::time::Instant;
 
 use serde::Serialize;
 use serde_json::Value;
+use synod_reports::FaultEntry;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
@@ -56,7 +58,7 @@ pub struct Tryout {
     pub failed: Vec<Failed>,
     /// The runs of which nobody can say whether they did.
     pub undecided: Vec<Failed>,
-    /// What each kind of fault, or rate of the weather, did.
+    /// The effects of each kind of fault and background rate, and of each [`FaultEntry`].
     pub faults: BTreeMap<String, Felt>,
     /// Kinds of faults that can change nothing in this subject, and are not among those.
     pub out_of_reach: Vec<String>,
@@ -123,13 +125,17 @@ pub struct Missed {
 }
 
 impl Tryout {
-    /// The faults that were planned and never did anything.
+    /// The kinds of faults that changed no run, and the steps and nemesis faults that never took
+    /// effect.
     #[must_use]
     pub fn unfelt(&self) -> Vec<&str> {
-        let idle = self
-            .faults
-            .iter()
-            .filter(|(_, felt)| felt.compared > 0 && felt.changed == 0);
+        let idle = self.faults.iter().filter(|(key, felt)| {
+            if FaultEntry::is_key(key) {
+                felt.took_effect == 0 && FaultEntry::had_a_fair_chance(felt.runs, self.runs)
+            } else {
+                felt.compared > 0 && felt.changed == 0
+            }
+        });
         idle.map(|(kind, _)| kind.as_str()).collect()
     }
 
@@ -213,7 +219,8 @@ fn pairs(
     honest: &[ResultLine],
     all: &mut Tryout,
 ) -> Result<(), Broken> {
-    for (kind, felt) in &mut all.faults {
+    let kinds = all.faults.iter_mut();
+    for (kind, felt) in kinds.filter(|(key, _)| !FaultEntry::is_key(key)) {
         let with: Vec<(&Target, &ResultLine)> = targets
             .iter()
             .zip(honest)

@@ -9,7 +9,9 @@ use crate::scenario::value::name;
 use crate::time::Span;
 
 use super::due::Port;
+use super::fault_counts::{FaultCounts, Lifetime, Site};
 use super::partition::between;
+use super::tally::Effect;
 
 /// A fault that holds.
 #[derive(Clone, Debug)]
@@ -23,6 +25,60 @@ pub(super) struct Active {
 }
 
 impl Active {
+    /// Opens the scopes in which effects count for this fault.
+    pub fn open_scopes(&self, counts: &mut FaultCounts) {
+        let replicas = || self.nodes.iter().copied().map(Site::Replica).collect();
+        let links = || {
+            let from = self.from.iter();
+            let links = from.flat_map(|from| self.to.iter().map(|to| Site::Link(*from, *to)));
+            links.collect()
+        };
+        let (effect, sites) = match &self.fault {
+            Fault::Partition(_) => {
+                let cuts = self.cuts.iter().map(|(from, to)| Site::Link(*from, *to));
+                (Effect::Partition, cuts.collect())
+            }
+            Fault::Links { fault, .. } => match fault {
+                LinkFault::Clog => (Effect::Clog, links()),
+                LinkFault::Slow(Span(0)) => return,
+                LinkFault::Slow(_) => (Effect::SlowLink, links()),
+            },
+            Fault::SlowCpu { by: Span(0), .. }
+            | Fault::SlowDisk { by: Span(0), .. }
+            | Fault::ClockJump { by: 0, .. } => return,
+            Fault::Pause(_) | Fault::Suspend(_) => (Effect::Pause, replicas()),
+            Fault::SlowCpu { .. } => (Effect::SlowCpu, replicas()),
+            Fault::SlowDisk { .. } => (Effect::SlowDisk, replicas()),
+            Fault::DiskFull(_) => (Effect::DiskFull, replicas()),
+            Fault::DiskStall(_) => (Effect::DiskStall, replicas()),
+            Fault::ClockDrift { .. } => (Effect::ClockDrift, replicas()),
+            Fault::ClockJump { .. } => return self.await_effect(Effect::ClockJump, counts),
+            Fault::MisdirectedWrite(_) => {
+                return self.await_effect(Effect::MisdirectedWrite, counts);
+            }
+            Fault::Messages { .. }
+            | Fault::Kill { .. }
+            | Fault::PowerLoss { .. }
+            | Fault::Campaign(_)
+            | Fault::Snapshot(_)
+            | Fault::SyncFailure { .. }
+            | Fault::WriteFailure { .. }
+            | Fault::ReadFailure { .. }
+            | Fault::BitRot { .. }
+            | Fault::SectorError { .. }
+            | Fault::DiskLoss(_)
+            | Fault::Before(..) => return,
+        };
+        counts.open(self.number, effect, sites, Lifetime::Fault);
+    }
+
+    fn await_effect(&self, effect: Effect, counts: &mut FaultCounts) {
+        for node in &self.nodes {
+            let sites = vec![Site::Replica(*node)];
+            counts.open(self.number, effect, sites, Lifetime::FirstEffect);
+        }
+    }
+
     /// What a person is told of it, among so many replicas.
     pub const fn told(&self, replicas: u16) -> Told<'_> {
         Told {

@@ -192,25 +192,35 @@ impl Shot {
         let (a, b) = (party(from, stage.replicas), party(to, stage.replicas));
         let at = FaultAt::link(self.number, a, b);
         stage.choices.about(Matter::Fault(at));
-        match self.fault {
+        let fired = match self.fault {
             MessageFault::Lose(ppm) => {
-                hits.lost |= stage
-                    .choices
-                    .chance(Label::fault(Topic::FaultLoss, at), ppm);
+                let label = Label::fault(Topic::FaultLoss, at);
+                let lost = stage.choices.chance(label, ppm);
+                hits.lost |= lost;
+                lost
             }
             MessageFault::Duplicate { ppm, later } => {
                 let again = both(stage, Label::fault(Topic::FaultDuplicate, at), ppm);
                 hits.copy = hits.copy.or(again.map(|word| part(word, later)));
+                again.is_some()
             }
             MessageFault::Corrupt(ppm) => {
                 let damage = both(stage, Label::fault(Topic::FaultCorrupt, at), ppm);
                 hits.damage = hits.damage.or(damage);
+                damage.is_some()
             }
-            MessageFault::Delay(by) => hits.late = hits.late + by,
+            MessageFault::Delay(by) => {
+                hits.late = hits.late + by;
+                by > Span(0)
+            }
             MessageFault::HoldBack(until) => {
                 let fault = self.number;
                 hits.keepers.push(Keeper { fault, until });
+                true
             }
+        };
+        if fired {
+            stage.by_fault.credit(self.number);
         }
     }
 }

@@ -74,8 +74,7 @@ impl<O: Observer> World<O> {
                 self.hears_of_session(node, peer, number, begins);
             }
             Waiting::Disk(op, result) => self.feed(node, Input::Disk { op, result }),
-            Waiting::Campaign => self.feed(node, Input::Campaign),
-            Waiting::Snapshot => self.feed(node, Input::Snapshot),
+            Waiting::Command(command, fault) => self.execute_command(node, command, fault),
             Waiting::Deadline => {
                 self.deadline_has_passed(node);
                 self.rearm(node);

@@ -100,6 +100,8 @@ pub(super) enum Due {
     Boot { node: u8, by: FaultNumber },
     /// Something is due of a session between two replicas.
     Session(SessionDue),
+    /// A replica may be able to take the operator commands that wait for it.
+    Commands(Node),
     /// A client has something to do.
     Client(u16),
     /// A planned fault starts.

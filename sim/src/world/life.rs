@@ -87,6 +87,15 @@ impl<O: Observer> World<O> {
         downed_by.retain(|other| *other != by);
         if !was_down_by_it || downed_by.is_empty() {
             self.boot(node, by);
+        } else {
+            self.credit_downtime(node);
+        }
+    }
+
+    /// Credits the faults that keep a replica down when it would otherwise have restarted.
+    pub(super) fn credit_downtime(&mut self, node: usize) {
+        for fault in &self.machines[node].downed_by {
+            self.stage.by_fault.credit(*fault);
         }
     }
 
@@ -126,8 +135,11 @@ impl<O: Observer> World<O> {
         (by, until): (FaultNumber, Option<FaultNumber>),
     ) {
         let who = Node(u8::try_from(node).expect("at most 9 replicas"));
-        let by = FaultAt::node(by, u16::from(who.0));
+        let (fault, by) = (by, FaultAt::node(by, u16::from(who.0)));
         let ran = self.goes_down(node, until);
+        if ran {
+            self.stage.by_fault.credit(fault);
+        }
         self.stage.eventful = true;
         let disk = &mut self.machines[node].disk;
         match death {
@@ -159,6 +171,8 @@ impl<O: Observer> World<O> {
                 }
                 if ran {
                     self.stage.took_effect(Effect::PowerLoss, who);
+                } else if report.lost_sectors + report.lost_names + report.returned_names > 0 {
+                    self.stage.by_fault.credit(fault);
                 }
                 self.tell_lost(who, &report);
             }
@@ -201,6 +215,7 @@ impl<O: Observer> World<O> {
         let node = usize::from(who.0);
         self.goes_down(node, Some(fault));
         if self.machines[node].disk.lose_everything() {
+            self.stage.by_fault.credit(fault);
             self.ledger.lost(who, self.stage.now);
             if let Some(holders) = &mut self.holders {
                 holders.lost(who);
@@ -356,10 +371,11 @@ impl<O: Observer> World<O> {
     /// Schedules the process again: it finds its inputs waiting, and perhaps it had sampled its
     /// clocks for the first of them.
     pub(super) fn resume(&mut self, node: usize) {
-        let machine = &mut self.machines[node];
-        if machine.state != State::Paused {
+        if self.machines[node].state != State::Paused {
             return;
         }
+        self.schedule_commands(Node(u8::try_from(node).expect("at most 9 replicas")));
+        let machine = &mut self.machines[node];
         machine.state = State::Up;
         machine.clock.go_on(self.stage.now);
         let first = machine.paused_by.first().copied();

@@ -18,7 +18,7 @@ use super::digest::{Digest, Mark};
 use super::disk::{Damage, Hit, Rot};
 use super::due::{Due, Port};
 use super::life::{HEALED, RESTARTED};
-use super::node::{Death, DiskFaults, Doom, State, Waiting};
+use super::node::{Command, Death, DiskFaults, Doom, State};
 use super::partition::{self, Parties};
 use super::tally::Effect;
 use super::world::World;
@@ -84,10 +84,10 @@ impl<O: Observer> World<O> {
                 self.strike(&nodes, Death::Power(*keep), boundary, number, hold)
             }
             Fault::Campaign(_) if self.subject.campaigns_when_asked() => {
-                self.ask(&nodes, &Waiting::Campaign);
+                self.send_command(&nodes, Command::Campaign, number);
             }
             Fault::Snapshot(_) if self.subject.snapshots_when_asked() => {
-                self.ask(&nodes, &Waiting::Snapshot);
+                self.send_command(&nodes, Command::Snapshot, number);
             }
             Fault::Campaign(_) | Fault::Snapshot(_) => {}
             Fault::Pause(_) => nodes
@@ -135,6 +135,7 @@ impl<O: Observer> World<O> {
                 .for_each(|node| self.drift(usize::from(node.0), *ppm)),
             Fault::Before(..) => {}
         }
+        active.open_scopes(&mut self.stage.by_fault);
         self.active.push(active);
         self.apply_faults(fault);
         let instant = is_instant(fault);
@@ -157,21 +158,6 @@ impl<O: Observer> World<O> {
         nodes
     }
 
-    /// An operator asks replicas for something. Who does not run, or is stopped, does not hear it.
-    fn ask(&mut self, nodes: &[Node], what: &Waiting) {
-        for node in nodes.iter().map(|node| usize::from(node.0)) {
-            let machine = &self.machines[node];
-            if machine.state != State::Up {
-                continue;
-            }
-            if machine.queues() {
-                self.wait_in_line(node, what.clone());
-            } else {
-                self.take(node, what.clone());
-            }
-        }
-    }
-
     /// Ends a fault, unless it has ended.
     pub(super) fn end_fault(&mut self, number: FaultNumber) {
         let position = |active: &Active| active.number == number;
@@ -179,6 +165,7 @@ impl<O: Observer> World<O> {
             return;
         };
         let active = self.active.remove(at);
+        self.stage.by_fault.close(number);
         self.stage.mark(Mark::Healed, u64::from(number.0), 0);
         self.stage.emit(&Event::Fault {
             kind: match active.fault {
@@ -231,6 +218,8 @@ impl<O: Observer> World<O> {
             };
             if comes_back && machine.downed_by.is_empty() {
                 self.boot(node, number);
+            } else if kept_down && !self.healed {
+                self.credit_downtime(node);
             }
         }
     }
@@ -373,6 +362,7 @@ impl<O: Observer> World<O> {
             let disk = &mut self.machines[usize::from(node.0)].disk;
             for hit in disk.rot(rot, &mut *self.stage.choices, by) {
                 self.damaged(*node, hit);
+                self.stage.by_fault.credit(number);
                 self.stage.harmed(effect, *node, format_args!("{hit}"));
             }
         }
@@ -461,6 +451,10 @@ impl<O: Observer> World<O> {
     pub fn heal_core(&mut self, core: &[Node]) {
         self.healed = true;
         self.clients.stop();
+        // A late `campaign` would be a fault in the healed phase.
+        for machine in &mut self.machines {
+            machine.commands.clear();
+        }
         let outside: Vec<Node> = (0..self.plan.cluster.replicas)
             .map(Node)
             .filter(|node| !core.contains(node))

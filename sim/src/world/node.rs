@@ -75,9 +75,16 @@ pub(super) enum Waiting {
     /// A session with this peer, of this number, has begun or ended.
     Session(Node, u64, bool),
     Disk(OpId, Result<DiskOk, DiskError>),
+    /// An operator command, and the fault that sent it.
+    Command(Command, FaultNumber),
+    Deadline,
+}
+
+/// An operator command.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Command {
     Campaign,
     Snapshot,
-    Deadline,
 }
 
 /// A step that takes time.
@@ -127,6 +134,8 @@ pub(super) struct Machine {
     /// Operations under way of which it was told whether they fail.
     pub told: Vec<(Ticket, bool)>,
     pub inbox: VecDeque<Waiting>,
+    /// Operator commands that wait until the process is ready and not paused.
+    pub commands: VecDeque<(Command, FaultNumber)>,
     /// How long each step takes.
     pub step_time: Span,
     /// The step that is being taken, with the first input of the inbox.
@@ -184,6 +193,7 @@ impl Machine {
             dooms: Vec::new(),
             told: Vec::new(),
             inbox: VecDeque::new(),
+            commands: VecDeque::new(),
             step_time: Span(0),
             busy: None,
             sampled: None,
@@ -214,6 +224,7 @@ impl Machine {
             disk: self.disk.clone(),
             told: self.told.clone(),
             inbox: self.inbox.clone(),
+            commands: self.commands.clone(),
             faults: self.faults.clone(),
             stalled: self.stalled.clone(),
             dooms: self.dooms.clone(),
@@ -254,6 +265,7 @@ impl Machine {
         self.wake = None;
         self.told.clear();
         self.inbox.clear();
+        self.commands.clear();
         self.busy = None;
         self.sampled = None;
         self.paused_by.clear();

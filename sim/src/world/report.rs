@@ -6,7 +6,7 @@ use synod_reports::record::{Operations, Service};
 
 use crate::choices::overrides::Override;
 use crate::history::operation::Action;
-use crate::ids::Node;
+use crate::ids::{FaultNumber, Node};
 use crate::panics::caught;
 use crate::scenario::fault::Outside;
 use crate::subject::process::{Process, Setup, Subject};
@@ -143,6 +143,11 @@ impl<O: Observer> World<O> {
                 .map(|milestone| (*milestone, tally.milestones[*milestone as usize]))
                 .filter(|(_, count)| *count > 0),
         )
+    }
+
+    /// How often each fault of the plan took effect. A fault without an effect is absent.
+    pub(crate) fn effects_by_fault(&self) -> BTreeMap<FaultNumber, u64> {
+        self.stage.by_fault.counts().clone()
     }
 
     /// What clients saw so far, and what it cost.

@@ -13,6 +13,7 @@ use crate::trace::observer::Observer;
 use super::agenda::Agenda;
 use super::digest::{Digest, Mark};
 use super::due::{Due, Port};
+use super::fault_counts::{FaultCounts, Site};
 use super::overrides::Overrides;
 use super::tally::{Effect, Milestone, Tally};
 use crate::choices::Label;
@@ -25,6 +26,7 @@ pub(super) struct Stage<O> {
     pub choices: Box<dyn Choices>,
     pub digest: Digest,
     pub tally: Tally,
+    pub by_fault: FaultCounts,
     pub observer: O,
     /// The number of the next event that the observer is told of.
     pub number: u64,
@@ -47,6 +49,7 @@ impl<O: Observer> Stage<O> {
             choices,
             digest: Digest::default(),
             tally: Tally::default(),
+            by_fault: FaultCounts::default(),
             observer,
             number: 0,
             ended: false,
@@ -62,6 +65,7 @@ impl<O: Observer> Stage<O> {
             agenda: self.agenda.clone(),
             choices: self.choices.fork(),
             tally: self.tally.clone(),
+            by_fault: self.by_fault.clone(),
             observer: self.observer.clone(),
             overrides: self.overrides.clone(),
             ..*self
@@ -118,6 +122,7 @@ impl<O: Observer> Stage<O> {
     #[inline]
     pub fn took_effect(&mut self, effect: Effect, node: Node) {
         self.tally.effects[effect as usize] += 1;
+        self.by_fault.observe(effect, Site::Replica(node));
         self.emit(&Event::Effect {
             node,
             kind: effect.name(),
@@ -128,6 +133,7 @@ impl<O: Observer> Stage<O> {
     /// A fault did harm to what is on a replica's disk.
     pub fn harmed(&mut self, effect: Effect, node: Node, harm: Arguments<'_>) {
         self.tally.effects[effect as usize] += 1;
+        self.by_fault.observe(effect, Site::Replica(node));
         self.emit(&Event::Effect {
             node,
             kind: effect.name(),
@@ -139,6 +145,7 @@ impl<O: Observer> Stage<O> {
     #[inline]
     pub fn befell(&mut self, fate: Fate, effect: Effect, ends: (Port, Port), bytes: &[u8]) {
         self.tally.effects[effect as usize] += 1;
+        self.by_fault.observe(effect, Site::Link(ends.0, ends.1));
         self.emit(&Event::Befell {
             fate,
             why: effect.name(),

@@ -178,10 +178,13 @@ impl<O: Observer> World<O> {
             Input::Snapshot => Some(Effect::Snapshot),
             _ => None,
         };
+        let deadline = asked.map(|_| process.deadline());
         process.step(now, input, &mut outputs);
+        // With a busy disk, a moved timer may be the only visible reaction to a command.
+        let reacted = !outputs.is_empty() || deadline.is_some_and(|it| it != process.deadline());
         drop(vigil);
         self.stage.tell_logged(at);
-        if let Some(effect) = asked.filter(|_| !outputs.is_empty()) {
+        if let Some(effect) = asked.filter(|_| reacted) {
             self.stage.took_effect(effect, at);
         }
         if self.watching {
@@ -359,6 +362,7 @@ impl<O: Observer> World<O> {
                 self.stage.mark(Mark::Ready, node as u64, boot.into());
                 self.stage.emit(&Event::Ready(who));
                 self.may_connect(node);
+                self.schedule_commands(who);
                 match self.machines[node].in_recovery() {
                     Some(Doom::InRecovery {
                         death,
@@ -610,6 +614,7 @@ impl<O: Observer> World<O> {
             let by = FaultAt::node(*fault, at);
             self.stage.choices.about(Matter::Fault(by));
             if self.stage.choices.chance(Label::fault(topic, by), *ppm) {
+                self.stage.by_fault.credit(*fault);
                 failed = failed.or(Some(by));
             }
         }

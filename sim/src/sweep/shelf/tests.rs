@@ -100,7 +100,14 @@ fn a_longer_run_comes_back_from_its_reproducer() {
     std::fs::write(&file, repro).expect("writes");
     let target = Target::Repro(file.display().to_string());
     let again = run(&[], &target);
-    assert_eq!(again.line, thrice.line);
+    // A reproducer has no counts for the entries of the scenario that it was drawn from.
+    let mut line = thrice.line.clone();
+    line.planned
+        .retain(|key| !synod_reports::FaultEntry::is_key(key));
+    line.record
+        .faults
+        .retain(|key, _| !synod_reports::FaultEntry::is_key(key));
+    assert_eq!(again.line, line);
     let had = again.origin.expect("it has one");
     assert_eq!(had.digest, thrice.line.record.digest);
     assert!(!had.edited);

@@ -1,0 +1,79 @@
+//! Names one `[[step]]` or `[[nemesis.fault]]` of a scenario file in the fault counters.
+
+use std::fmt;
+
+/// So many runs without an effect are worth a note about an entry that not every run draws.
+const EVIDENCE_RUNS: u64 = 5;
+
+/// An entry of a scenario file that injects a fault.
+///
+/// The `faults` and `planned` fields of a result have a key for each kind of fault, such as `kill`,
+/// and a key for each entry, which is the [`Display`](fmt::Display) form of this type. An effect
+/// counts under both.
+///
+/// ```
+/// use synod_reports::FaultEntry;
+///
+/// let key = FaultEntry::step("kill", 2, 14).to_string();
+/// assert_eq!(key, "kill (step 2, line 14)");
+/// assert_eq!(FaultEntry::kind_of(&key), Some("kill"));
+/// assert_eq!(FaultEntry::kind_of("kill"), None);
+/// ```
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct FaultEntry {
+    kind: &'static str,
+    place: Place,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Place {
+    Step { position: usize, line: u32 },
+    Nemesis { position: usize },
+}
+
+impl FaultEntry {
+    /// The step at `position`, counted from 1. `line` is 0 if the step comes from `--set`.
+    #[must_use]
+    pub const fn step(kind: &'static str, position: usize, line: u32) -> Self {
+        let place = Place::Step { position, line };
+        Self { kind, place }
+    }
+
+    /// The nemesis fault at `position`, counted from 1.
+    #[must_use]
+    pub const fn nemesis(kind: &'static str, position: usize) -> Self {
+        let place = Place::Nemesis { position };
+        Self { kind, place }
+    }
+
+    /// The kind of fault if `key` names an entry, and `None` if it names a kind.
+    #[must_use]
+    pub fn kind_of(key: &str) -> Option<&str> {
+        key.split_once(" (").map(|(kind, _)| kind)
+    }
+
+    /// Whether `key` names an entry and not a kind.
+    #[must_use]
+    pub fn is_key(key: &str) -> bool {
+        Self::kind_of(key).is_some()
+    }
+
+    /// Whether an entry that was `planned` in so many of a scenario's `runs` had a fair chance to
+    /// take effect. A nemesis fault of low weight may be drawn once or twice and miss by chance.
+    #[must_use]
+    pub const fn had_a_fair_chance(planned: u64, runs: u64) -> bool {
+        planned >= EVIDENCE_RUNS || planned == runs
+    }
+}
+
+impl fmt::Display for FaultEntry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let kind = self.kind;
+        match self.place {
+            Place::Step { position, line: 0 } => write!(f, "{kind} (step {position})"),
+            Place::Step { position, line } => write!(f, "{kind} (step {position}, line {line})"),
+            Place::Nemesis { position } => write!(f, "{kind} (nemesis fault {position})"),
+        }
+    }
+}

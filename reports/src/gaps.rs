@@ -1,0 +1,136 @@
+//! Notes on required milestones and fault entries that a sweep never saw, when it had too few runs
+//! to call that vacuous.
+
+use std::cmp::Reverse;
+
+use crate::fault_entry::FaultEntry;
+use crate::summary::{Ending, FLOOR_RUNS, Summary};
+use crate::table::count;
+
+/// The most milestones, and the most entries, that a note names.
+const NAMED_MAX: usize = 3;
+
+/// Something that did not occur in so many runs of a scenario.
+struct Gap<'a> {
+    name: &'a str,
+    scenario: &'a str,
+    runs: u64,
+}
+
+/// One line for unreached milestones and one for entries without effect, if there are any.
+pub(crate) fn notes(summary: &Summary) -> Vec<String> {
+    // A failing run ends early, so it misses milestones and faults for that reason.
+    if matches!(summary.ending(), Ending::Failed | Ending::Nondeterministic) {
+        return Vec::new();
+    }
+    let (mut milestones, mut entries) = (Vec::new(), Vec::new());
+    for (scenario, totals) in &summary.scenarios {
+        let gap = |name, runs| Gap {
+            name,
+            scenario,
+            runs,
+        };
+        let unreached = totals.milestones.iter().filter(|(_, runs)| **runs == 0);
+        milestones.extend(unreached.map(|(name, _)| gap(name, totals.runs)));
+        let idle = totals.planned.iter().filter(|(key, runs)| {
+            FaultEntry::is_key(key)
+                && FaultEntry::had_a_fair_chance(**runs, totals.runs)
+                && !totals.faults.contains_key(*key)
+        });
+        entries.extend(idle.map(|(key, runs)| gap(key, *runs)));
+    }
+    let notes = [
+        ("milestones not reached", milestones),
+        ("faults without effect", entries),
+    ];
+    notes
+        .into_iter()
+        .filter_map(|(title, gaps)| note(title, gaps))
+        .collect()
+}
+
+fn note(title: &str, mut gaps: Vec<Gap<'_>>) -> Option<String> {
+    gaps.retain(|gap| gap.runs < FLOOR_RUNS);
+    gaps.sort_by_key(|gap| Reverse(gap.runs));
+    let named = gaps.iter().take(NAMED_MAX);
+    let mut named: Vec<String> = named
+        .map(|gap| {
+            format!(
+                "`{}` in {} of {}",
+                gap.name,
+                count(gap.runs, "run"),
+                gap.scenario
+            )
+        })
+        .collect();
+    if gaps.len() > NAMED_MAX {
+        named.push(format!(
+            "and {} more in summary.json",
+            gaps.len() - NAMED_MAX
+        ));
+    }
+    (!gaps.is_empty()).then(|| {
+        format!(
+            "{title} (vacuous from {FLOOR_RUNS} runs on): {}",
+            named.join("; ")
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::line::tests::line;
+    use crate::record::Verdict;
+    use crate::summary::{Cost, Demand};
+    use crate::tally::Tally;
+
+    const FIRES: &str = "kill (step 1, line 5)";
+    const IDLE: &str = "kill (step 2, line 9)";
+
+    fn sweep(runs: u64, verdict: Verdict) -> Summary {
+        let mut tally = Tally::new();
+        for seed in 0..runs {
+            let mut line = line("a", seed);
+            line.record.verdict = verdict;
+            line.planned = ["kill", FIRES, IDLE].map(str::to_owned).into();
+            line.record.faults.insert(FIRES.to_owned(), 2);
+            tally.add(&line);
+        }
+        let demand = Demand {
+            milestones: ["leader-changed", "repaired"].map(str::to_owned).into(),
+            ..Demand::default()
+        };
+        let demands = BTreeMap::from([("a".to_owned(), demand)]);
+        tally.finish(&demands, Cost::default(), false)
+    }
+
+    #[test]
+    fn a_short_sweep_passes_and_names_what_it_missed() {
+        let summary = sweep(30, Verdict::Pass);
+        assert_eq!(summary.ending(), Ending::Passed);
+        for text in [
+            crate::text::verdict(&summary, "a"),
+            crate::markdown::summary(&summary, "a"),
+        ] {
+            assert!(text.contains("`repaired` in 30 runs of a"), "{text}");
+            assert!(
+                text.contains(&format!("`{IDLE}` in 30 runs of a")),
+                "{text}"
+            );
+            assert!(!text.contains(FIRES), "{text}");
+        }
+        assert_eq!(summary.faults, BTreeMap::from([("kill".to_owned(), 60)]));
+        assert!(notes(&sweep(30, Verdict::Safety)).is_empty());
+    }
+
+    #[test]
+    fn a_long_sweep_is_vacuous_instead() {
+        let summary = sweep(FLOOR_RUNS, Verdict::Pass);
+        let names: Vec<&str> = summary.vacuous.iter().map(|it| it.name.as_str()).collect();
+        assert_eq!(names, [IDLE, "repaired"]);
+        assert!(notes(&summary).is_empty());
+    }
+}

@@ -1,0 +1,45 @@
+//! Adds to a result line how often each step and nemesis fault of its scenario took effect.
+
+use std::collections::BTreeMap;
+
+use synod_reports::line::ResultLine;
+use synod_reports::record::Verdict;
+
+use crate::ids::FaultNumber;
+use crate::plan::{EntryDraw, Verb};
+use crate::run::RunSpec;
+use crate::subject::catalog;
+use crate::sweep::source::{can_strike, sees_what_it_waits_for};
+
+/// Adds each entry that took effect to `faults` and `planned`, and each entry that should have
+/// taken effect to `planned` only. `counts` has the effects by fault number.
+pub(super) fn add(
+    line: &mut ResultLine,
+    spec: &RunSpec,
+    draws: &[EntryDraw],
+    counts: &BTreeMap<FaultNumber, u64>,
+) {
+    let (plan, subject) = (&spec.plan, catalog::find(&spec.subject));
+    let can_strike = can_strike(subject, plan.network.beyond_contract);
+    let script_is_timed = subject.is_none_or(|subject| sees_what_it_waits_for(plan, subject));
+    let random = plan.nemesis.iter();
+    let random = random.map(|timed| (timed.number, can_strike(&timed.fault)));
+    let scripted = plan.script.iter().filter_map(|step| match &step.verb {
+        Verb::Inject { number, fault, .. } => Some((*number, script_is_timed && can_strike(fault))),
+        _ => None,
+    });
+    let applies: BTreeMap<FaultNumber, bool> = random.chain(scripted).collect();
+    // A run that fails, as expected or not, ends before its later faults begin.
+    let ran_to_the_end = line.record.verdict == Verdict::Pass && line.expected != Some(true);
+    for EntryDraw { number, entry } in draws {
+        let times = counts.get(number).copied().unwrap_or(0);
+        if times > 0 {
+            *line.record.faults.entry(entry.to_string()).or_default() += times;
+        }
+        if times > 0 || ran_to_the_end && applies.get(number).copied().unwrap_or(true) {
+            line.planned.push(entry.to_string());
+        }
+    }
+    line.planned.sort_unstable();
+    line.planned.dedup();
+}

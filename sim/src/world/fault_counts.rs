@@ -1,0 +1,90 @@
+//! Counts how often each single fault of a plan took effect.
+//!
+//! A fault that decides for itself (a kill, a message filter, an I/O error) is
+//! [credited](FaultCounts::credit) where it decides. A fault that sets a state shared with other
+//! faults (a cut link, a full disk) has a scope instead, and is credited with every effect of its
+//! kind on its replicas or links while the scope is open.
+
+use std::collections::BTreeMap;
+
+use crate::ids::{FaultNumber, Node};
+
+use super::due::Port;
+use super::tally::Effect;
+
+/// Where an effect occurs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Site {
+    Replica(Node),
+    Link(Port, Port),
+}
+
+/// How long a scope stays open.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Lifetime {
+    /// Until the fault ends.
+    Fault,
+    /// Until the first effect, which may come after the fault has ended.
+    FirstEffect,
+}
+
+#[derive(Clone, Debug)]
+struct Scope {
+    fault: FaultNumber,
+    effect: Effect,
+    sites: Vec<Site>,
+    lifetime: Lifetime,
+}
+
+/// The number of effects of each fault.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FaultCounts {
+    scopes: Vec<Scope>,
+    counts: BTreeMap<FaultNumber, u64>,
+}
+
+impl FaultCounts {
+    /// Counts one effect of `fault`.
+    pub fn credit(&mut self, fault: FaultNumber) {
+        *self.counts.entry(fault).or_default() += 1;
+    }
+
+    /// Credits `fault` with later occurrences of `effect` at `sites`.
+    pub fn open(
+        &mut self,
+        fault: FaultNumber,
+        effect: Effect,
+        sites: Vec<Site>,
+        lifetime: Lifetime,
+    ) {
+        self.scopes.push(Scope {
+            fault,
+            effect,
+            sites,
+            lifetime,
+        });
+    }
+
+    /// Closes the scopes that end with `fault`.
+    pub fn close(&mut self, fault: FaultNumber) {
+        self.scopes
+            .retain(|scope| scope.fault != fault || scope.lifetime != Lifetime::Fault);
+    }
+
+    /// Credits the faults whose scopes cover this effect.
+    #[inline]
+    pub fn observe(&mut self, effect: Effect, site: Site) {
+        self.scopes.retain(|scope| {
+            if scope.effect != effect || !scope.sites.contains(&site) {
+                return true;
+            }
+            *self.counts.entry(scope.fault).or_default() += 1;
+            scope.lifetime == Lifetime::Fault
+        });
+    }
+
+    /// The counts. A fault without an effect is absent.
+    pub const fn counts(&self) -> &BTreeMap<FaultNumber, u64> {
+        &self.counts
+    }
+}

@@ -1,0 +1,82 @@
+//! The commands report faults, steps and milestones that have no effect.
+
+use crate::command::{Answer, folder, run};
+use crate::{HEAD, write};
+
+/// Runs `command` next to `x.toml`, a short scenario that ends with `body`. `;` in `body` stands for
+/// a line break.
+fn with_scenario(body: &str, command: &str) -> Answer {
+    let place = folder();
+    let text = format!("{HEAD}workload.operations = 20;heal.at = '2s';{body}");
+    write(&place, "x.toml", &text.replace(';', "\n"));
+    run(place.path(), command)
+}
+
+#[test]
+fn every_command_warns_once_and_goes_on() {
+    let body =
+        "nemesis.every = '300ms';[[nemesis.fault]];partition.shape.pick = ['halves', 'ring']";
+    for command in [
+        "scenario check x.toml",
+        "scenario show x.toml",
+        "scenario try x.toml --seeds 0..2 --bugs none",
+        "sweep x.toml --seeds 0..2",
+        "replay x.toml --seed 1",
+    ] {
+        let answer = with_scenario(body, command);
+        assert_eq!(answer.status, Some(0), "{command}: {}", answer.said);
+        for part in ["`ring` cuts nothing in a cluster of 3", "x.toml:8"] {
+            assert_eq!(
+                answer.said.matches(part).count(),
+                1,
+                "{command}: {}",
+                answer.said
+            );
+        }
+    }
+}
+
+#[test]
+fn a_fault_that_never_fires_is_not_hidden_by_another_of_its_kind() {
+    let never = "kill = { replicas = 'r1', when.sends = 'fetch-snapshot' }";
+    let script = format!("[[step]];at = '1s';hold = '100ms';kill = 'r2';[[step]];{never}");
+    let nemesis = format!(
+        "nemesis.every = '100ms';[[nemesis.fault]];hold = '50ms';kill = 'r2';[[nemesis.fault]];{never}"
+    );
+    for (body, idle) in [
+        (script, "kill (step 2, line 11)"),
+        (nemesis, "kill (nemesis fault 2)"),
+    ] {
+        for strategy in ["random", "priorities"] {
+            let command =
+                format!("scenario try x.toml --seeds 0..3 --bugs none --set strategy={strategy}");
+            let tried = with_scenario(&body, &command);
+            assert_eq!(tried.status, Some(4), "{}", tried.data);
+            assert!(
+                tried.said.contains(&format!("run: {idle};")),
+                "{}",
+                tried.said
+            );
+        }
+        let swept = with_scenario(&body, "sweep x.toml --seeds 0..3");
+        assert_eq!(swept.status, Some(0), "{}", swept.said);
+        assert!(
+            swept.data.contains(&format!("`{idle}` in 3 runs")),
+            "{}",
+            swept.data
+        );
+    }
+}
+
+#[test]
+fn a_short_sweep_names_an_unreached_milestone() {
+    let body = "checks.milestones = ['elected', 'repaired']";
+    let swept = with_scenario(body, "sweep x.toml --seeds 0..3");
+    assert_eq!(swept.status, Some(0), "{}", swept.said);
+    assert!(
+        swept.data.contains("`repaired` in 3 runs"),
+        "{}",
+        swept.data
+    );
+    assert!(!swept.data.contains("elected"), "{}", swept.data);
+}
