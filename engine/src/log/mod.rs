@@ -31,7 +31,8 @@
 //! | 40..48 | cut: every group above it in *lower-numbered* segments is void (u64::MAX: none) |
 //! | 50..52 | sectors in the segment / 8; the file has exactly that length |
 //! | 52 | sectors in a block, as a power of two: 0 to 3 |
-//! | 56..70 | identity |
+//! | 56..72 | identity |
+//! | 72..80 | previous: the segment that the log continues from (0: unknown) |
 //! | the rest | zero |
 //!
 //! A segment is prepared ahead; when it cuts, its first group is `first`, and the content of the
@@ -74,11 +75,16 @@
 //! synced, renamed to `log-`, and the directory synced, before the replica answers anything. After a failed
 //! write or sync at run time the same is done with the groups whose sync is not known to have succeeded.
 //!
+//! A cut frees the numbers of the groups that it voids, so a lost header is never guessed. Salvage assumes the
+//! strictest cut that the header can have had. A segment that is gone is noticed through `previous` in the next
+//! header or through the promise, and counts as one with a lost header.
+//!
 //! # A promise copy
 //! One sector, written in place: checksum of 4..512 (0..4), magic `SPR2` (4..8), synced: the highest group of
 //! the log that was known to be synced when this was written (8..16; 0: none), generation (16..24),
 //! incarnation (24..32), ballot round (32..40), write counter (40..48), ballot node (48), copy (50: 0 for a,
-//! 1 for b, which only earlier builds ask for), identity (56..70), zeros. A promise is durable when A was
+//! 1 for b, which only earlier builds ask for), identity (56..72), the segment that holds the group
+//! `synced` (72..80; 0: unknown), zeros. A promise is durable when A was
 //! written and synced, and then B. Every boot, and every failure to write or sync a copy, makes a new pair
 //! with the next generation: write and sync both, sync the directory, remove all older pairs, sync the
 //! directory, and only then answer anything. So any intact copy is at least as high as every promise that was

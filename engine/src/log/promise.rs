@@ -39,9 +39,17 @@ pub(crate) struct Copy {
     pub promised: Ballot,
     /// Counts the writes of this generation, from 1.
     pub writes: u64,
-    /// The highest group of the log that was known to be synced when this was written: no log that
-    /// lacks it is whole.
-    pub synced: u64,
+    /// How far the log was known to be synced when this was written. A log that ends earlier is corrupt.
+    pub synced: SyncedEnd,
+}
+
+/// The end of the synced part of the log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub(crate) struct SyncedEnd {
+    /// The highest synced group, or 0.
+    pub group: u64,
+    /// The segment that holds it, or 0 if unknown.
+    pub segment: u64,
 }
 
 impl Copy {
@@ -49,7 +57,8 @@ impl Copy {
     pub(crate) fn sector(&self, which: Which) -> [u8; SECTOR] {
         let mut sector = [0; SECTOR];
         sector[4..8].copy_from_slice(sector::PROMISE);
-        sector[8..16].copy_from_slice(&self.synced.to_le_bytes());
+        sector[8..16].copy_from_slice(&self.synced.group.to_le_bytes());
+        sector[72..80].copy_from_slice(&self.synced.segment.to_le_bytes());
         self.identity.put(&mut sector);
         sector[16..24].copy_from_slice(&self.generation.to_le_bytes());
         sector[24..32].copy_from_slice(&self.incarnation.0.to_le_bytes());
@@ -81,7 +90,10 @@ impl Copy {
                 node: NodeId(bytes[48]),
             },
             writes: u64_at(bytes, 40),
-            synced: u64_at(bytes, 8),
+            synced: SyncedEnd {
+                group: u64_at(bytes, 8),
+                segment: u64_at(bytes, 72),
+            },
         };
         (copy.generation == generation).then_some(Ok(copy))
     }
@@ -114,7 +126,7 @@ pub(crate) struct Keeper {
     /// Asked for while something else was being written.
     wanted: Option<Ballot>,
     /// What the copies are to say of the log.
-    synced: u64,
+    synced: SyncedEnd,
     work: Work,
     /// Pairs that count until the present one is durable.
     old: Vec<FileName>,
@@ -173,7 +185,7 @@ impl Keeper {
     pub(crate) fn promise<P: Probe>(
         &mut self,
         ballot: Ballot,
-        synced: u64,
+        synced: SyncedEnd,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Kept> {
@@ -197,7 +209,7 @@ impl Keeper {
     }
 
     /// Lets the copies say that all groups of the log up to this one are synced.
-    pub(crate) fn note<P: Probe>(&mut self, synced: u64, disk: &mut Disk<'_>, probe: &mut P) {
+    pub(crate) fn note<P: Probe>(&mut self, synced: SyncedEnd, disk: &mut Disk<'_>, probe: &mut P) {
         self.synced = synced;
         if matches!(self.work, Work::Nothing) {
             self.raise(disk, probe);
@@ -317,9 +329,9 @@ impl Keeper {
         contract!(
             probe,
             TheLastSegmentIsMissed,
-            self.synced >= begun,
+            self.synced.group >= begun,
             "the last segment begins with group {begun}, and the promise speaks of {}",
-            self.synced
+            self.synced.group
         );
     }
 
@@ -457,7 +469,10 @@ mod tests {
             node: NodeId(1),
         },
         writes: 6,
-        synced: 7,
+        synced: SyncedEnd {
+            group: 7,
+            segment: 2,
+        },
     };
 
     #[test]

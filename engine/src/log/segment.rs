@@ -30,6 +30,8 @@ pub(crate) struct Header {
     pub sectors: u32,
     /// Where groups begin.
     pub grid: Grid,
+    /// The segment that the log continues from, or 0. If that file is gone, so is the cut in its header.
+    pub previous: u64,
 }
 
 /// Groups begin at each so many sectors: those of one block of the disk, which is lost as a whole.
@@ -56,7 +58,7 @@ impl Grid {
 }
 
 impl Header {
-    /// Stands in for a header that is corrupt or missing. It claims nothing; its length of 0 marks it.
+    /// Stands in for a header that is corrupt or missing. It claims nothing.
     pub(crate) const fn unknown(number: u64) -> Self {
         Self {
             identity: Identity::UNKNOWN,
@@ -66,7 +68,13 @@ impl Header {
             cut: NO_CUT,
             sectors: 0,
             grid: Grid::SECTORS,
+            previous: 0,
         }
+    }
+
+    /// Whether this stands in for a header that is corrupt or missing.
+    pub(crate) const fn is_unknown(&self) -> bool {
+        self.sectors == 0
     }
 
     pub(crate) fn put(&self, out: &mut Vec<u8>) {
@@ -84,6 +92,7 @@ impl Header {
         sector[50..52].copy_from_slice(&eighths.to_le_bytes());
         sector[52] =
             u8::try_from(self.grid.0.trailing_zeros()).expect("a power of two has 32 bits");
+        sector[72..80].copy_from_slice(&self.previous.to_le_bytes());
         sector::seal(sector);
     }
 
@@ -110,6 +119,7 @@ impl Header {
             cut: u64_at(sector, 40),
             sectors: u32::from(u16_at(sector, 50)) * 8,
             grid: Grid(1 << (sector[52] & 3)),
+            previous: u64_at(sector, 72),
         }))
     }
 }
@@ -220,6 +230,7 @@ mod tests {
         cut: NO_CUT,
         sectors: 128,
         grid: Grid(8),
+        previous: 2,
     };
 
     #[test]

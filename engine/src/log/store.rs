@@ -17,7 +17,7 @@ use crate::log::backoff::LONGEST;
 use crate::log::disk::{Disk, Ended};
 use crate::log::fetched::{self, Fetched};
 use crate::log::identity::Identity;
-use crate::log::promise::{Copy, Keeper, Kept, Which, copy_name};
+use crate::log::promise::{Copy, Keeper, Kept, SyncedEnd, Which, copy_name};
 use crate::log::recovery::{Found, Recovery};
 use crate::log::scrub::Scrubber;
 use crate::log::segment::{Grid, name, sectors_of};
@@ -91,7 +91,7 @@ pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
         incarnation: Incarnation(0),
         promised: Ballot::ZERO,
         writes: 1,
-        synced: 0,
+        synced: SyncedEnd::default(),
     };
     [Which::A, Which::B]
         .map(|which| (copy_name(which, 0), copy.sector(which).to_vec()))
@@ -272,7 +272,7 @@ impl Store {
             return None;
         };
         open.keeper
-            .promise(ballot, open.writer.synced(), disk, probe)
+            .promise(ballot, open.writer.synced_end(), disk, probe)
             .map(|Kept(ballot)| Told::Promised(ballot))
     }
 
@@ -441,7 +441,7 @@ impl Store {
         let keeper = Keeper::open(
             Copy {
                 incarnation: written,
-                synced: log.synced,
+                synced: writer.synced_end(),
                 ..copy
             },
             promises,

@@ -23,6 +23,7 @@ use crate::log::archive::Base;
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, Ended, Progress};
 use crate::log::identity::Identity;
+use crate::log::promise::SyncedEnd;
 use crate::log::replay::Extent;
 use crate::log::sector::{self, GROUP_MAX};
 use crate::log::segment::{Grid, log_name};
@@ -167,9 +168,14 @@ impl Writer {
         writer
     }
 
-    /// The highest group that is known to be synced.
-    pub(crate) const fn synced(&self) -> u64 {
-        self.synced
+    /// The highest group that is known to be synced, and its segment.
+    pub(crate) fn synced_end(&self) -> SyncedEnd {
+        let mut bases = self.extents.iter().map(|extent| extent.base);
+        let holder = bases.rfind(|base| base.group <= self.synced);
+        SyncedEnd {
+            group: self.synced,
+            segment: holder.map_or(0, |base| base.segment),
+        }
     }
 
     /// Whether since this was asked last a segment got its first synced group: without it the log would seem

@@ -51,7 +51,7 @@ fn a_far_accept_in_the_log_is_reported_in_pages_that_the_candidate_believes() {
         ballot: ballot(1, 0),
         value: Value::noop(),
     };
-    let mut acceptor = boot(1, vec![vote(Slot(3)), vote(FAR)]);
+    let mut acceptor = boot(1, vec![vote(FAR)]);
     let candidate = boot(2, Vec::new());
 
     let (mut page, mut reported) = (Some(Slot(0)), Vec::new());
@@ -67,5 +67,5 @@ fn a_far_accept_in_the_log_is_reported_in_pages_that_the_candidate_believes() {
         reported.extend(votes.iter().map(|vote| vote.slot));
         page = next;
     }
-    assert_eq!(reported, [Slot(3), FAR]);
+    assert_eq!(reported, [FAR]);
 }

@@ -5,3 +5,4 @@ mod far_accepts;
 mod harness;
 mod released;
 mod unknown_kinds;
+mod voided_groups;

@@ -11,17 +11,18 @@ use crate::fact::Fact;
 use crate::ids::{Ballot, Incarnation, Slot};
 use crate::io::Halt;
 use crate::log::archive::{self, Base, Filed};
-use crate::log::promise::Copy;
+use crate::log::promise::{Copy, SyncedEnd};
 use crate::log::replay::salvage::salvage;
 use crate::log::replay::{Extent, Replayed, begun_anew, highest_group, replay};
 use crate::log::sector::Sector;
-use crate::log::segment::{Header, log_name, name};
+use crate::log::segment::{Header, NO_CUT, log_name, name};
 use crate::probe::Probe;
 use crate::record::Record;
 
 impl Recovery {
     pub(super) fn conclude<P: Probe>(&mut self, probe: &mut P) -> Result<Found, Halt> {
         let copy = self.promise(probe)?;
+        self.add_missing_segments(copy.synced.segment);
         let newest = self.snapshots.last_key_value().map(|(number, _)| *number);
         for what in &self.unread {
             if let What::Snapshot(number, _) = what {
@@ -53,9 +54,9 @@ impl Recovery {
                 let logs = logs.filter(|segment| !spent.contains(segment));
                 let mut ruins: Vec<_> = logs.map(log_name).collect();
                 ruins.extend(saved.chain(self.ruined.iter().copied()));
-                let highest = highest_group(&segments).max(copy.synced);
+                let highest = highest_group(&segments).max(copy.synced.group);
                 let highest = highest.max(base.unwrap_or_default().group);
-                let left = self.salvage(&segments, base, copy.synced, probe);
+                let left = self.salvage(&segments, base, copy.synced.group, probe);
                 let lost_is_chosen = left.is_some();
                 Ok(Found {
                     copy,
@@ -75,6 +76,29 @@ impl Recovery {
                 })
             }
             found => found,
+        }
+    }
+
+    /// Adds an empty file for each segment that the promise or a later header names and that is gone.
+    ///
+    /// A gap in the group numbers does not always reveal such a loss: a group that the lost header voided
+    /// can fill the gap.
+    fn add_missing_segments(&mut self, promised: u64) {
+        let (mut named, mut limit) = (vec![promised], NO_CUT);
+        for bytes in self.segments.values().rev() {
+            if let Some(Ok(header)) = Header::read(bytes) {
+                // Segments that hold only void groups are removed in any order.
+                named.extend((header.first <= limit).then_some(header.previous));
+                limit = limit.min(header.cut);
+            }
+        }
+        let base = self.snapshots.values().last().map(|it| it.base.segment);
+        let first = base.or(self.segments.keys().next().copied());
+        for segment in named {
+            let is_needed = first.is_some_and(|first| segment > first);
+            if is_needed && !self.unread_segments().any(|unread| unread == segment) {
+                self.segments.entry(segment).or_default();
+            }
         }
     }
 
@@ -118,7 +142,7 @@ impl Recovery {
         useless.extend(snapshots.drain(..older));
         let segments = self.segments.split_off(&base.segment);
         let segments: Vec<_> = segments.into_iter().collect();
-        let mut log = replay(self.identity, &segments, base, copy.synced, probe)?;
+        let mut log = replay(self.identity, &segments, base, copy.synced.group, probe)?;
         // What a peer's snapshot brought, no log says; but where each quorum is of all, this one voted for it.
         let known = snapshots
             .last()
@@ -266,7 +290,7 @@ impl Recovery {
                 incarnation: Incarnation(generation),
                 promised: Ballot::ZERO,
                 writes: 0,
-                synced: 0,
+                synced: SyncedEnd::default(),
             });
         }
         let promised = self

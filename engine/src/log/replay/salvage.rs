@@ -8,7 +8,7 @@
 
 use synod_port::files::Bytes;
 
-use super::{Segment, UNHEARD_OF, behind, header, sectors, whole};
+use super::{Segment, UNHEARD_OF, behind, header, whole};
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
@@ -16,7 +16,7 @@ use crate::ids::Slot;
 use crate::log::archive::Base;
 use crate::log::identity::Identity;
 use crate::log::sector::{Sector, u64_at};
-use crate::log::segment::{Grid, Header, NO_CUT};
+use crate::log::segment::Header;
 use crate::probe::Probe;
 use crate::record::Record;
 
@@ -40,11 +40,12 @@ pub(crate) fn salvage<P: Probe>(
     };
     let headed = segments.iter().rev().map(|(number, bytes)| {
         let header = header(identity, *number, bytes).ok();
-        let header = header.unwrap_or_else(|| guess(identity, *number, bytes));
+        let header = header.unwrap_or(Header::unknown(*number));
         (header, &**bytes)
     });
-    let opened = behind(headed.collect(), &mut ());
+    let mut opened = behind(headed.collect(), &mut ());
     let synced = opened.iter().map(Segment::watermark).max();
+    assume_strictest_cuts(&mut opened, base);
     let synced = synced.unwrap_or(0).max(known);
     // Another start has found this log damaged, and begun anew: how far it went nobody knows any more.
     let is_another = |segment: &Segment<'_>| segment.header.first >= base.group + UNHEARD_OF;
@@ -69,23 +70,19 @@ fn went_astray(segments: &[(u64, Bytes)], group: u64) -> bool {
     segments.iter().any(is_there)
 }
 
-/// What the header of a segment can have been that is damaged, or that has another length by now. What it made void
-/// of earlier ones is here as well.
-fn guess(identity: Identity, number: u64, bytes: &[u8]) -> Header {
-    let sectors = sectors(number, bytes, &mut ()).into_iter();
-    let groups = sectors.filter_map(|sector| match sector {
-        Sector::Sound(head, _) => Some(head.group),
-        Sector::Zero | Sector::Bad => None,
-    });
-    Header {
-        identity,
-        number,
-        first: groups.min().unwrap_or(0),
-        synced: 0,
-        cut: NO_CUT,
-        // No sound one says so.
-        sectors: 0,
-        grid: Grid::SECTORS,
+/// Distrusts every group that a lost header may have voided.
+///
+/// A header voids the groups above the watermark of its time, and their numbers are then used again. So
+/// before a segment without a header, a group counts only if those earlier segments prove it synced.
+fn assume_strictest_cuts(segments: &mut [Segment<'_>], base: Base) {
+    let mut watermark = base.group - 1;
+    for at in 0..segments.len() {
+        if segments[at].header.is_unknown() {
+            for earlier in &mut segments[..at] {
+                earlier.limit = earlier.limit.min(watermark);
+            }
+        }
+        watermark = watermark.max(segments[at].watermark());
     }
 }
 
@@ -130,7 +127,7 @@ impl Salvage {
             at = end;
         }
         // It may have been longer, or all of it was in what is damaged.
-        self.rotten |= segment.header.sectors == 0;
+        self.rotten |= segment.header.is_unknown();
     }
 
     /// A group is lost, or several.

@@ -42,7 +42,7 @@ impl Open {
         if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
             // Nothing else tells of a last segment that is gone.
             if self.writer.has_begun_another() {
-                self.keeper.note(self.writer.synced(), disk, probe);
+                self.keeper.note(self.writer.synced_end(), disk, probe);
             }
             return Some(match wrote {
                 Wrote::Opened => Told::Durable(Lsn(0)),

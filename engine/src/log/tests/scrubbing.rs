@@ -69,7 +69,7 @@ fn a_copy_is_damaged_that_is_gone_or_old_or_unreadable_again_and_again() {
             incarnation: Incarnation(1),
             promised: Ballot::ZERO,
             writes,
-            synced: 0,
+            synced: Default::default(),
         };
         Ok(DiskOk::Data(copy.sector(Which::B).into()))
     };

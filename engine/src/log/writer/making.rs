@@ -104,6 +104,11 @@ impl Writer {
         let next = self.queue.front().map_or(0, record::encoded_len);
         // Something must fit in it, whatever comes.
         let needed = self.grid.first() + sector::sectors(payload.len().max(next)).max(1);
+        // A rescue voids the segments behind the last synced group, so it continues from that group's.
+        let previous = match self.rescue {
+            Some(_) => self.synced_end().segment,
+            None => self.extents.last().map_or(0, |last| last.base.segment),
+        };
         let header = Header {
             identity: self.identity,
             number,
@@ -112,6 +117,7 @@ impl Writer {
             cut,
             sectors: self.sectors.max(needed.next_multiple_of(8)),
             grid: self.grid,
+            previous,
         };
         self.making = Some(Making {
             number,
