@@ -333,6 +333,9 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             (Some(Told::Damaged(below)), Some(replica)) => replica.on_damage(below, fx),
             (Some(Told::Crowded), Some(replica)) => replica.clean(fx),
             (Some(Told::Begun(of, bytes)), Some(replica)) => replica.on_begun(of, bytes),
+            (Some(Told::Reread { snapshot, records }), Some(replica)) => {
+                replica.on_reread(now.mono, snapshot, records, fx);
+            }
             (Some(_), None) => {
                 unreachable!(
                     "the files tell of durability only after they told that they are ready"
@@ -402,10 +405,15 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                     None
                 });
             }
-            let Some(ballot) = self.effects.promise.take() else {
-                return self.holds_together(now.mono);
+            let told = match self.effects.promise.take() {
+                Some(ballot) => {
+                    self.files(out, |store, disk, probe| store.promise(ballot, disk, probe))
+                }
+                None => match self.store.as_mut().and_then(Store::poll) {
+                    None => return self.holds_together(now.mono),
+                    told => told,
+                },
             };
-            let told = self.files(out, |store, disk, probe| store.promise(ballot, disk, probe));
             self.on_told(now, told, out);
         }
     }

@@ -33,6 +33,7 @@
 //! | 52 | sectors in a block, as a power of two: 0 to 3 |
 //! | 56..72 | identity |
 //! | 72..80 | previous: the segment that the log continues from (0: unknown) |
+//! | 80..88 | provisional since: during a repair, the first file number of that boot (otherwise 0) |
 //! | the rest | zero |
 //!
 //! A segment is prepared ahead; when it cuts, its first group is `first`, and the content of the
@@ -97,8 +98,14 @@
 //! What a peer's snapshot brought counts as damaged when that snapshot is lost. Where the others are no quorum
 //! without this node, it halts. Else it comes back to be repaired: with what is left of its records when all that
 //! is lost was about slots that are chosen (`replay::salvage`), and with none when more may be. Its new log begins
-//! 2^32 groups later, so no boot takes the two for one, and the damaged files stay, and say so, until a snapshot is
-//! durable behind which only the new log goes on.
+//! 2^32 groups later, so no boot takes the two for one.
+//!
+//! The new log is provisional until a snapshot names it. A boot discards each segment whose `provisional since` is
+//! above the number of every snapshot file, and judges the old log again. Once the snapshot is durable, the old
+//! files are removed and the promise is rewritten to describe the new log; only then does the node vote again.
+//!
+//! A file that stays unreadable while the rest of the disk works starts a repair as well, and is retried until the
+//! repair ends. An intact record that does not decode is not damage: the node halts.
 //!
 //! # Short lives
 //! Each boot makes a segment before it may remove any that others need. The next one says all that it says, so

@@ -127,6 +127,8 @@ pub(crate) struct Keeper {
     wanted: Option<Ballot>,
     /// What the copies are to say of the log.
     synced: SyncedEnd,
+    /// The value of `synced` that is durable in every copy.
+    noted: SyncedEnd,
     work: Work,
     /// Pairs that count until the present one is durable.
     old: Vec<FileName>,
@@ -171,6 +173,7 @@ impl Keeper {
             durable: Ballot::ZERO,
             wanted: None,
             synced: copy.synced,
+            noted: SyncedEnd::default(),
             work: Work::Nothing,
             old,
             litter,
@@ -214,6 +217,11 @@ impl Keeper {
         if matches!(self.work, Work::Nothing) {
             self.raise(disk, probe);
         }
+    }
+
+    /// Whether every copy durably says that the log is synced up to `end`.
+    pub(crate) fn has_noted(&self, end: SyncedEnd) -> bool {
+        self.noted >= end
     }
 
     /// The copies, unless they are being written.
@@ -354,6 +362,7 @@ impl Keeper {
             self.pair
         );
         self.durable = self.copy.promised;
+        self.noted = self.copy.synced;
         self.work = Work::Nothing;
         self.wanted = self.wanted.filter(|ballot| *ballot > self.durable);
         if self.wanted.is_some() || self.copy.synced < self.synced {

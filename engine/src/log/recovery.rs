@@ -16,7 +16,7 @@ use crate::log::disk::{Disk, Ended, Progress, Script};
 use crate::log::fetched;
 use crate::log::identity::Identity;
 use crate::log::promise::{Copy, generation_in};
-use crate::log::replay::{Replayed, undecodable_record};
+use crate::log::replay::{Replayed, UNHEARD_OF, undecodable_record};
 use crate::log::segment::{Header, log_name, name, number_in};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
@@ -27,7 +27,8 @@ pub(crate) const HALTED: &str = "halt-";
 const PARALLEL: usize = 16;
 /// Attempts for each operation, over more than a second.
 const ATTEMPTS: u32 = 12;
-/// What cannot be read in so many rounds is damaged, if the disk works after each.
+/// A file that cannot be read in this many rounds, with a working disk after each, starts a repair. The
+/// repair changes nothing in the old files before its end, and the file is retried meanwhile.
 const ROUNDS: u32 = 2;
 /// So many bytes of a snapshot are read at a time; few in tests.
 const PIECE: u32 = if cfg!(test) { 700 } else { 1 << 30 };
@@ -43,8 +44,7 @@ pub(crate) struct Found {
     pub log: Replayed,
     /// The snapshots that are whole, oldest first.
     pub snapshots: Vec<Filed>,
-    /// Segments of starts that came to no end. Nothing rests on them once all names are durable, since the
-    /// last one says all that they say.
+    /// Segments of unfinished boots and repairs. They can be removed once all names are durable.
     pub spent: Vec<FileName>,
     /// Files that nothing rests on once what was found is durable anew.
     pub litter: Vec<FileName>,
@@ -56,10 +56,21 @@ pub(crate) struct Found {
     /// All that is lost was about slots that are chosen, and the records are those that are left. Else there are
     /// none.
     pub lost_is_chosen: bool,
+    /// Goes on reading the files whose read errors caused `lost`.
+    pub reread: Option<Box<Recovery>>,
     /// The number of the newest file that has parts of a snapshot.
     pub part: Option<u64>,
     /// One more than the number of any file but those of promises.
     pub number: u64,
+}
+
+impl Found {
+    /// Whether the names must be durable before this boot writes or removes anything: `spent` files go
+    /// because of other files, and a repair is decided by whether its snapshot has a name.
+    pub(crate) fn needs_durable_names(&self) -> bool {
+        let is_new_log = self.log.synced >= self.copy.synced.group + UNHEARD_OF;
+        is_new_log || !self.spent.is_empty()
+    }
 }
 
 /// Reads the files.
@@ -86,6 +97,10 @@ pub(crate) struct Recovery {
     trial: Option<Script>,
     /// The rounds after which it did.
     rounds: u32,
+    /// While the node repairs itself and the `unread` files are retried: how many there were at the last verdict.
+    rereading: Option<usize>,
+    /// The highest number of any snapshot file, whether or not it is intact.
+    newest_snapshot: u64,
     promises: Vec<FileName>,
     copies: Vec<Copy>,
     /// Copies of the promise that could not be read.
@@ -139,6 +154,8 @@ impl Recovery {
             unread: Vec::new(),
             trial: None,
             rounds: 0,
+            rereading: None,
+            newest_snapshot: 0,
             promises: Vec::new(),
             copies: Vec::new(),
             unreadable: Vec::new(),
@@ -213,8 +230,19 @@ impl Recovery {
         if self.unread.is_empty() {
             return Some(self.conclude(probe));
         }
+        if let Some(before) = self.rereading {
+            self.reread_later(now.mono);
+            return (self.unread.len() < before).then(|| self.conclude(probe));
+        }
         self.try_disk(disk);
         None
+    }
+
+    /// Schedules another attempt at the files that could not be read. From now on
+    /// [`on_disk`](Self::on_disk) returns a new verdict whenever one of them becomes readable.
+    pub(crate) fn reread_later(&mut self, now: Mono) {
+        self.rereading = Some(self.unread.len());
+        self.backoff.wait(now);
     }
 
     /// Reads what could be read before, and syncs a file.
@@ -242,6 +270,9 @@ impl Recovery {
     pub(crate) fn on_deadline(&mut self, now: Now, disk: &mut Disk<'_>) {
         if self.backoff.over(now.mono) {
             self.waiting.extend(self.failed.drain(..));
+            if self.rereading.is_some() {
+                self.waiting.extend(self.unread.drain(..).map(What::job));
+            }
             self.submit(disk);
         }
     }
@@ -292,7 +323,7 @@ impl Recovery {
     fn again(&mut self, now: Now, job: Job) -> Result<(), Halt> {
         let attempts = job.attempts + 1;
         match job.what {
-            _ if attempts < ATTEMPTS => {
+            _ if attempts < ATTEMPTS && self.rereading.is_none() => {
                 self.failed.push(Job { attempts, ..job });
                 if self.backoff.until().is_none() {
                     self.backoff.wait(now.mono);
@@ -372,6 +403,7 @@ impl Recovery {
             older.into_iter().for_each(|older| disk.remove(older));
         } else if let Some(number) = number_in(file, archive::PREFIX) {
             self.number = self.number.max(number + 1);
+            self.newest_snapshot = self.newest_snapshot.max(number);
             self.waiting.push_back(What::Snapshot(number, 0).job());
         } else if let Some(number) = number_in(file, "log-") {
             self.number = self.number.max(number + 1);

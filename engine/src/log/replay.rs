@@ -42,7 +42,7 @@ pub(crate) struct Replayed {
 }
 
 /// No log has so many groups that this many are damaged.
-const UNHEARD_OF: u64 = 1 << 32;
+pub(crate) const UNHEARD_OF: u64 = 1 << 32;
 
 impl Replayed {
     /// A log that begins anew, since what is there is damaged: what is written from now on is no continuation of
@@ -75,30 +75,6 @@ pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
         groups.chain(synced).max().unwrap_or(0)
     };
     segments.iter().map(of).max().unwrap_or(0)
-}
-
-/// The segments that starts with a damaged log have left, but for those of the last one, among those of one log, in
-/// order of their numbers. Each began far above all before it, and the next trusted nothing of it.
-pub(crate) fn begun_anew<'a>(
-    segments: impl Iterator<Item = (&'a u64, &'a Bytes)> + Clone,
-) -> Vec<u64> {
-    let (mut anew, mut before) = (Vec::new(), None);
-    for (number, bytes) in segments.clone() {
-        let header = Header::read(bytes).and_then(Result::ok);
-        // One that was written for another segment says nothing of this one.
-        let Some(header) = header.filter(|header| header.number == *number) else {
-            continue;
-        };
-        if before.is_some_and(|before| header.first >= before + UNHEARD_OF) {
-            anew.push(*number);
-        }
-        before = Some(header.first);
-    }
-    let (Some(first), Some(last)) = (anew.first(), anew.last()) else {
-        return Vec::new();
-    };
-    let numbers = segments.map(|(number, _)| *number);
-    numbers.filter(|one| (first..last).contains(&one)).collect()
 }
 
 /// The first record in a whole group of this segment that does not decode. It needs no header.

@@ -32,6 +32,9 @@ pub(crate) struct Header {
     pub grid: Grid,
     /// The segment that the log continues from, or 0. If that file is gone, so is the cut in its header.
     pub previous: u64,
+    /// For a segment written during a repair, the first file number of that boot; otherwise 0. The segment
+    /// counts only once a snapshot has this number or a higher one.
+    pub provisional_since: u64,
 }
 
 /// Groups begin at each so many sectors: those of one block of the disk, which is lost as a whole.
@@ -69,6 +72,7 @@ impl Header {
             sectors: 0,
             grid: Grid::SECTORS,
             previous: 0,
+            provisional_since: 0,
         }
     }
 
@@ -93,6 +97,7 @@ impl Header {
         sector[52] =
             u8::try_from(self.grid.0.trailing_zeros()).expect("a power of two has 32 bits");
         sector[72..80].copy_from_slice(&self.previous.to_le_bytes());
+        sector[80..88].copy_from_slice(&self.provisional_since.to_le_bytes());
         sector::seal(sector);
     }
 
@@ -120,6 +125,7 @@ impl Header {
             sectors: u32::from(u16_at(sector, 50)) * 8,
             grid: Grid(1 << (sector[52] & 3)),
             previous: u64_at(sector, 72),
+            provisional_since: u64_at(sector, 80),
         }))
     }
 }
@@ -231,6 +237,7 @@ mod tests {
         sectors: 128,
         grid: Grid(8),
         previous: 2,
+        provisional_since: 1,
     };
 
     #[test]

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use self::open::Open;
+use self::repair::Repair;
 use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
@@ -13,7 +14,7 @@ use crate::effects::Rewritten;
 use crate::ids::{Ballot, Incarnation, Lsn, Slot};
 use crate::io::{Halt, Unsupported};
 use crate::log::archive::Archive;
-use crate::log::backoff::LONGEST;
+use crate::log::backoff::{Backoff, LONGEST};
 use crate::log::disk::{Disk, Ended};
 use crate::log::fetched::{self, Fetched};
 use crate::log::identity::Identity;
@@ -44,8 +45,12 @@ pub(crate) struct Store {
 #[derive(Clone, Debug)]
 enum Phase {
     Reading(Recovery),
-    /// The names of all files become durable, since some go for what others say.
-    Settling(OpId, Box<Found>),
+    /// The directory is being synced, as [`Found::needs_durable_names`] asks.
+    Settling {
+        sync: OpId,
+        backoff: Backoff,
+        found: Box<Found>,
+    },
     /// What was found is being written anew; nothing is answered yet.
     Opening {
         open: Open,
@@ -78,6 +83,12 @@ pub(crate) enum Told {
     Crowded,
     /// A peer was sending this snapshot when the node stopped, and these are its first bytes.
     Begun(Name, Vec<u8>),
+    /// Files that were unreadable at boot have been read. Every record that is still missing from these was for
+    /// a slot that they show to be chosen.
+    Reread {
+        snapshot: Option<Snapshot>,
+        records: Vec<Record>,
+    },
     /// The node has to stop.
     Halt(Halt),
 }
@@ -126,13 +137,16 @@ impl Store {
         disk.on_disk(now.mono, op, &ended);
         match &mut self.phase {
             Phase::Reading(recovery) => match recovery.on_disk(now, op, ended, disk, probe)? {
-                Ok(found) if found.spent.is_empty() => {
+                Ok(found) if !found.needs_durable_names() => {
                     self.open(found, disk, probe);
                     None
                 }
                 Ok(found) => {
-                    let synced = disk.submit(DiskOp::SyncDir);
-                    self.phase = Phase::Settling(synced, Box::new(found));
+                    self.phase = Phase::Settling {
+                        sync: disk.submit(DiskOp::SyncDir),
+                        backoff: Backoff::default(),
+                        found: Box::new(found),
+                    };
                     None
                 }
                 Err(halt) => {
@@ -141,9 +155,11 @@ impl Store {
                     Some(Told::Halt(halt))
                 }
             },
-            Phase::Settling(synced, _) => {
-                if *synced == op {
-                    self.settle(ended.is_ok(), disk, probe);
+            Phase::Settling { sync, backoff, .. } => {
+                match ended {
+                    _ if *sync != op => {}
+                    Ok(_) => self.settle(disk, probe),
+                    Err(_) => backoff.wait(now.mono),
                 }
                 None
             }
@@ -184,9 +200,22 @@ impl Store {
             }
             Phase::Ready(open) => {
                 let told = open.on_disk(now, op, &ended, disk, probe);
+                if let Some(Told::Halt(_)) = told {
+                    let reread = open.repair.as_mut().and_then(Repair::reread);
+                    self.unsupported = reread.and_then(|reread| reread.unsupported());
+                }
                 told.or_else(|| std::mem::take(&mut open.writer.crowded).then_some(Told::Crowded))
             }
             Phase::Stopped => None,
+        }
+    }
+
+    /// Returns news that no single completion reports. Call it after each step, until it returns `None`.
+    #[inline]
+    pub(crate) fn poll(&mut self) -> Option<Told> {
+        match &mut self.phase {
+            Phase::Ready(open) => open.finish_repair(),
+            _ => None,
         }
     }
 
@@ -200,8 +229,16 @@ impl Store {
                 open.keeper.on_deadline(now, disk, probe);
                 open.archive.on_deadline(now, disk);
                 open.scrub(now.mono, disk);
+                if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
+                    reread.on_deadline(now, disk);
+                }
             }
-            Phase::Settling(..) | Phase::Stopped => (),
+            Phase::Settling { sync, backoff, .. } => {
+                if backoff.over(now.mono) {
+                    *sync = disk.submit(DiskOp::SyncDir);
+                }
+            }
+            Phase::Stopped => (),
         }
     }
 
@@ -220,9 +257,13 @@ impl Store {
                 open.writer.deadline(),
                 open.keeper.deadline(),
                 open.archive.deadline(),
-                open.scrubber.deadline(),
+                earlier(
+                    open.scrubber.deadline(),
+                    open.repair.as_ref().and_then(Repair::deadline),
+                ),
             ],
-            Phase::Settling(..) | Phase::Stopped => [None; 4],
+            Phase::Settling { backoff, .. } => [backoff.until(), None, None, None],
+            Phase::Stopped => [None; 4],
         }
     }
 
@@ -272,7 +313,7 @@ impl Store {
             return None;
         };
         open.keeper
-            .promise(ballot, open.writer.synced_end(), disk, probe)
+            .promise(ballot, open.synced_end(), disk, probe)
             .map(|Kept(ballot)| Told::Promised(ballot))
     }
 
@@ -305,11 +346,11 @@ impl Store {
                 open.scrubber.holds_together(probe);
                 open
             }
-            Phase::Reading(_) | Phase::Settling(..) | Phase::Stopped => return,
+            Phase::Reading(_) | Phase::Settling { .. } | Phase::Stopped => return,
         };
         open.writer.holds_together(probe);
-        let begun = open.writer.last_begun().unwrap_or(0);
-        open.keeper.holds_together(begun, probe);
+        let begun = open.writer.last_begun().filter(|_| open.repair.is_none());
+        open.keeper.holds_together(begun.unwrap_or(0), probe);
         open.archive.holds_together(probe);
         contract!(
             probe,
@@ -354,7 +395,8 @@ impl Store {
 
     /// Whether a snapshot is on its way to the disk, or waits for another attempt.
     pub(crate) const fn saves(&self) -> bool {
-        matches!(&self.phase, Phase::Ready(open) if open.archive.saves())
+        matches!(&self.phase, Phase::Ready(open)
+            if open.archive.saves() || matches!(open.repair, Some(Repair::Confirming { .. })))
     }
 
     /// Roughly the bytes that are held for the files.
@@ -365,22 +407,17 @@ impl Store {
                 let snapshots = open.archive.accounted_bytes() + open.fetched.accounted_bytes();
                 open.writer.accounted_bytes() + snapshots
             }
-            Phase::Settling(..) | Phase::Stopped => 0,
+            Phase::Settling { .. } | Phase::Stopped => 0,
         }
     }
 
-    /// All names are durable, if that went well: what other files say as well makes room at once.
-    fn settle<P: Probe>(&mut self, well: bool, disk: &mut Disk<'_>, probe: &mut P) {
-        let Phase::Settling(_, mut found) = std::mem::replace(&mut self.phase, Phase::Stopped)
+    /// All names are durable, so the spent files can make room at once.
+    fn settle<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        let Phase::Settling { found, .. } = std::mem::replace(&mut self.phase, Phase::Stopped)
         else {
             return;
         };
-        let spent = std::mem::take(&mut found.spent);
-        if well {
-            spent.into_iter().for_each(|file| disk.remove(file));
-        } else {
-            found.litter.extend(spent);
-        }
+        found.spent.iter().for_each(|file| disk.remove(*file));
         self.open(*found, disk, probe);
     }
 
@@ -395,6 +432,7 @@ impl Store {
             ruins,
             lost,
             lost_is_chosen,
+            reread,
             part,
             number,
         } = found;
@@ -429,6 +467,7 @@ impl Store {
             cut: log.cut,
             above,
             extents: log.extents,
+            is_provisional: lost.is_some(),
         };
         let kept = if lost.is_some() { &[] } else { &snapshots[..] };
         let archive = Archive::open(self.identity, number, kept);
@@ -438,10 +477,11 @@ impl Store {
         } else {
             copy.incarnation
         };
+        let old_end = lost.map(|_| copy.synced);
         let keeper = Keeper::open(
             Copy {
                 incarnation: written,
-                synced: writer.synced_end(),
+                synced: old_end.unwrap_or_else(|| writer.synced_end()),
                 ..copy
             },
             promises,
@@ -457,6 +497,7 @@ impl Store {
                 scrubber: Scrubber::new(self.scrub_interval, self.scrub_bytes),
                 damaged: Vec::new(),
                 ruins,
+                repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
             },
             recovered,
             litter,
@@ -494,12 +535,16 @@ impl Store {
             disk.submit(DiskOp::SyncDir);
         }
         open.scrubber.wait(now.mono);
+        if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
+            reread.reread_later(now.mono);
+        }
         self.phase = Phase::Ready(open);
         Some(Told::Ready(recovered))
     }
 }
 
 mod open;
+mod repair;
 
 #[cfg(test)]
 mod tests {

@@ -48,6 +48,8 @@ pub(crate) struct Start {
     pub above: Bytes,
     /// The segments that are there.
     pub extents: Vec<Extent>,
+    /// The log is the new one of a repair, and counts only once a snapshot names it.
+    pub is_provisional: bool,
 }
 
 /// Appends to the log.
@@ -59,6 +61,8 @@ pub(crate) struct Writer {
     grid: Grid,
     /// The number of the next segment that is made.
     number: u64,
+    /// The value of [`Header::provisional_since`](crate::log::segment::Header) in new segments.
+    provisional_since: u64,
     /// The number of the next group.
     group: u64,
     /// The highest group known to be synced.
@@ -146,6 +150,11 @@ impl Writer {
             sectors: start.sectors,
             grid: start.grid,
             number: start.number,
+            provisional_since: if start.is_provisional {
+                start.number
+            } else {
+                0
+            },
             group: start.synced + 1,
             synced: start.synced,
             active: None,
@@ -176,6 +185,11 @@ impl Writer {
             group: self.synced,
             segment: holder.map_or(0, |base| base.segment),
         }
+    }
+
+    /// A durable snapshot names the log, so it is no longer provisional.
+    pub(crate) const fn confirm(&mut self) {
+        self.provisional_since = 0;
     }
 
     /// Whether since this was asked last a segment got its first synced group: without it the log would seem

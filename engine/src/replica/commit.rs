@@ -90,7 +90,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Somebody says that this value is chosen. Whoever knows the slot and has another value for it
     /// halts.
-    fn is_news(&mut self, slot: Slot, value: &Value, fx: &mut Effects) -> bool {
+    pub(super) fn is_news(&mut self, slot: Slot, value: &Value, fx: &mut Effects) -> bool {
         if !self.learner.is_chosen(slot) {
             return true;
         }

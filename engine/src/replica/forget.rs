@@ -155,7 +155,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.make_up_for_damage(fx);
     }
 
-    fn keep(&mut self, snapshot: Snapshot) {
+    pub(super) fn keep(&mut self, snapshot: Snapshot) {
         let kept_from = self.snapshots.keep(snapshot);
         // The mutant spares a snapshot that somebody fetches, and not the values that follow it.
         let unspared = self.snapshots.durable.iter().nth_back(1);

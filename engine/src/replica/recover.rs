@@ -16,6 +16,26 @@ use crate::sorted::Sorted;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
+/// The latest record of each slot in a log.
+struct LogContent {
+    /// The chosen values below the log's commit index.
+    prefix: Sorted<Slot, Value>,
+    /// The accepts from the commit index on.
+    votes: Sorted<Slot, Cast>,
+    /// The values from the commit index on that are known to be chosen.
+    learned: Sorted<Slot, Value>,
+}
+
+/// The commit index according to these records.
+fn logged_chosen(records: &[Record]) -> Slot {
+    let chosen_below = |record: &Record| match record {
+        Record::ChosenBelow { slot, .. } | Record::Installed { slot } => Some(*slot),
+        Record::Vote { .. } | Record::Learned { .. } => None,
+    };
+    let logged = records.iter().filter_map(chosen_below).max();
+    logged.unwrap_or_default()
+}
+
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Takes the records in, and applies what they say is chosen.
     pub(crate) fn recover(&mut self, recovered: Recovered, now: Mono, fx: &mut Effects) {
@@ -29,59 +49,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             ..
         } = recovered;
         let start = snapshot.map_or(Slot(0), |snapshot| self.begin_at(snapshot, fx));
-        let chosen_below = |record: &Record| match record {
-            Record::ChosenBelow { slot, .. } | Record::Installed { slot } => Some(*slot),
-            Record::Vote { .. } | Record::Learned { .. } => None,
-        };
-        let logged = records.iter().filter_map(chosen_below).max();
-        let logged = logged.unwrap_or_default();
+        let logged = logged_chosen(&records);
         self.log_start(start, logged, fx);
         let hint = logged.max(start);
-        // Below the hint the latest record of each slot has the chosen value; beyond it only what
-        // was learned is known to be chosen.
-        let mut prefix: Sorted<Slot, Value> = Sorted::new();
-        let mut votes: Sorted<Slot, Cast> = Sorted::new();
-        let mut learned: Sorted<Slot, Value> = Sorted::new();
-        for record in records {
-            match record {
-                Record::Vote { slot, .. } | Record::Learned { slot, .. } if slot < start => {}
-                Record::Vote { slot, value, .. } | Record::Learned { slot, value }
-                    if slot < hint =>
-                {
-                    let known = prefix.get(slot);
-                    let differs = known.is_some_and(|known| *known != value);
-                    if !self.probe.flip(Bug::ReplayKeepsFirstRecord, false, differs) {
-                        prefix.insert(slot, value);
-                    }
-                }
-                Record::Vote {
-                    slot,
-                    ballot,
-                    value,
-                } => {
-                    // A rewrite was cut short. The value has to be learned again, and so to be the latest record,
-                    // before a hint covers the slot.
-                    learned.remove(slot);
-                    // Which of them shared a block nobody knows any more.
-                    if let Some(old) = votes.get(slot) {
-                        self.overruled.add(&old.value);
-                        self.overruled.on_durable(self.config.block_bytes);
-                    }
-                    votes.insert(
-                        slot,
-                        Cast {
-                            ballot,
-                            value,
-                            lsn: Lsn(0),
-                        },
-                    );
-                }
-                Record::Learned { slot, value } => {
-                    learned.insert(slot, value);
-                }
-                Record::ChosenBelow { .. } | Record::Installed { .. } => {}
-            }
-        }
+        let LogContent {
+            mut prefix,
+            votes,
+            mut learned,
+        } = self.sort_records(records, start, hint);
         self.open_below = votes.last().map_or(Slot(0), |(slot, _)| slot.next());
         let promised = self.acceptor_comes_back(promised, votes);
         let prefix_end = prefix.iter().zip(start.0..);
@@ -145,6 +120,102 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         self.advance(now, fx);
         self.fetch(now, fx);
+    }
+
+    /// The log that was unreadable at boot has been read during the repair. The repair continues as if the
+    /// boot had salvaged these records, so it no longer needs a leader.
+    pub(crate) fn on_reread(
+        &mut self,
+        now: Mono,
+        snapshot: Option<Snapshot>,
+        records: Vec<Record>,
+        fx: &mut Effects,
+    ) {
+        // A snapshot in progress ends the repair anyway.
+        let is_ending = self.awaits_snapshot();
+        let Some(lost) = self.lost.as_mut().filter(|_| !is_ending) else {
+            return;
+        };
+        // The repair must not end before the open votes are in the new log.
+        lost.bound = None;
+        self.probe.fact(|| Fact::Repairs { is_chosen: true });
+        let start = snapshot.as_ref().map_or(Slot(0), |snapshot| snapshot.below);
+        if let Some(snapshot) = snapshot.filter(|_| start > self.learner.chosen_below()) {
+            if self.load(&snapshot.state).is_err() {
+                fx.halt = Some(Halt::SnapshotForeign);
+                return;
+            }
+            self.install(now, &snapshot, fx);
+            self.keep(snapshot);
+        }
+        let hint = logged_chosen(&records).max(start);
+        let content = self.sort_records(records, start, hint);
+        for (slot, value) in content.prefix.iter().chain(content.learned.iter()) {
+            if self.is_news(slot, value, fx) {
+                self.learner.choose(slot, value.clone(), &mut self.probe);
+            }
+        }
+        self.advance(now, fx);
+        self.acceptor = Acceptor::recover(self.acceptor.promised(), content.votes);
+        self.acceptor
+            .forget_below(self.learner.chosen_below(), &mut self.probe);
+        self.begin_repair(Some(hint), fx);
+        self.close_repair(fx);
+        self.fetch(now, fx);
+    }
+
+    /// Sorts the records of the slots from `start` on. The log says that the slots below `hint` are chosen.
+    fn sort_records(&mut self, records: Vec<Record>, start: Slot, hint: Slot) -> LogContent {
+        // Below the hint the latest record of each slot has the chosen value; beyond it only what
+        // was learned is known to be chosen.
+        let mut prefix: Sorted<Slot, Value> = Sorted::new();
+        let mut votes: Sorted<Slot, Cast> = Sorted::new();
+        let mut learned: Sorted<Slot, Value> = Sorted::new();
+        for record in records {
+            match record {
+                Record::Vote { slot, .. } | Record::Learned { slot, .. } if slot < start => {}
+                Record::Vote { slot, value, .. } | Record::Learned { slot, value }
+                    if slot < hint =>
+                {
+                    let known = prefix.get(slot);
+                    let differs = known.is_some_and(|known| *known != value);
+                    if !self.probe.flip(Bug::ReplayKeepsFirstRecord, false, differs) {
+                        prefix.insert(slot, value);
+                    }
+                }
+                Record::Vote {
+                    slot,
+                    ballot,
+                    value,
+                } => {
+                    // A rewrite was cut short. The value has to be learned again, and so to be the latest record,
+                    // before a hint covers the slot.
+                    learned.remove(slot);
+                    // Which of them shared a block nobody knows any more.
+                    if let Some(old) = votes.get(slot) {
+                        self.overruled.add(&old.value);
+                        self.overruled.on_durable(self.config.block_bytes);
+                    }
+                    votes.insert(
+                        slot,
+                        Cast {
+                            ballot,
+                            value,
+                            lsn: Lsn(0),
+                        },
+                    );
+                }
+                Record::Learned { slot, value } => {
+                    learned.insert(slot, value);
+                }
+                Record::ChosenBelow { .. } | Record::Installed { .. } => {}
+            }
+        }
+        LogContent {
+            prefix,
+            votes,
+            learned,
+        }
     }
 
     /// Goes on from this node's own snapshot; says where the log goes on.

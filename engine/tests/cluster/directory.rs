@@ -9,6 +9,8 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Directory {
     pub files: BTreeMap<FileName, Vec<u8>>,
+    /// Reads fail for files whose name starts with this.
+    pub unreadable: Option<&'static str>,
 }
 
 impl Directory {
@@ -23,6 +25,7 @@ impl Directory {
         });
         Self {
             files: files.collect(),
+            ..Self::default()
         }
     }
 
@@ -53,6 +56,13 @@ impl Directory {
         match op {
             DiskOp::List => return Ok(DiskOk::Names(self.names(""))),
             DiskOp::Length(file) => return Ok(DiskOk::Length(self.open(*file)?.len() as u64)),
+            DiskOp::Read { file, .. }
+                if self
+                    .unreadable
+                    .is_some_and(|prefix| file.as_str().starts_with(prefix)) =>
+            {
+                return Err(DiskError::Io);
+            }
             DiskOp::Read {
                 file,
                 offset,

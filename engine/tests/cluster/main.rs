@@ -4,5 +4,6 @@ mod directory;
 mod far_accepts;
 mod harness;
 mod released;
+mod repairs;
 mod unknown_kinds;
 mod voided_groups;

@@ -50,8 +50,9 @@ struct Acceptor {
     repairs: Option<Said>,
     /// Then it said that all that it lost is chosen.
     told: bool,
-    /// It came back taking all slots below for chosen.
-    chosen_below: u64,
+    /// The snapshot of the slots below this one became durable during a repair, and no fact has said that the
+    /// repair is over.
+    repair_snapshot: Option<u64>,
 }
 
 /// When something was said.
@@ -199,7 +200,7 @@ impl Ghost {
                 acceptor.floor = Some(acceptor.promised);
                 acceptor.first_floor = acceptor.first_floor.or(acceptor.floor);
                 if acceptor.repairs == Some(Said::Before) {
-                    self.back_whole(node)
+                    self.close_earlier_repair(node)
                 } else {
                     Ok(())
                 }
@@ -213,6 +214,13 @@ impl Ghost {
             Signal::Durable(node, Durable::Promise(ballot)) => {
                 let acceptor = of_node(&mut self.acceptors, node)?;
                 acceptor.promised = acceptor.promised.max(BallotWord::of(*ballot));
+                Ok(())
+            }
+            Signal::Durable(node, Durable::Snapshot { below }) => {
+                let acceptor = of_node(&mut self.acceptors, node)?;
+                if acceptor.repairs.is_some() {
+                    acceptor.repair_snapshot = Some(*below);
+                }
                 Ok(())
             }
             Signal::Durable(
@@ -398,10 +406,10 @@ impl Ghost {
             Fact::Chosen { slot, value } => self.learned(node, slot, value, "takes for chosen"),
             Fact::Applied { slot, value, .. } => self.learned(node, slot, value, "applies"),
             Fact::Repairs { is_chosen } => {
-                // An earlier repair has come to its end, or the log could not tell that.
-                let before = of_node(&mut self.acceptors, node)?.repairs == Some(Said::Before);
-                let ended = is_chosen && before;
-                let finding = if ended { self.back_whole(node) } else { Ok(()) };
+                let finding = match of_node(&mut self.acceptors, node)?.repairs {
+                    Some(Said::Before) => self.close_earlier_repair(node),
+                    Some(Said::Now) | None => Ok(()),
+                };
                 let acceptor = of_node(&mut self.acceptors, node)?;
                 (acceptor.repairs, acceptor.told) = (Some(Said::Now), is_chosen);
                 finding
@@ -420,7 +428,7 @@ impl Ghost {
 
     fn recovered(&mut self, node: Node, promised: BallotWord, chosen_below: u64) -> Finding {
         let acceptor = of_node(&mut self.acceptors, node)?;
-        (acceptor.memory, acceptor.chosen_below) = (promised, chosen_below);
+        acceptor.memory = promised;
         if !self.media {
             return Ok(());
         }
@@ -440,16 +448,20 @@ impl Ghost {
         Ok(())
     }
 
-    /// A replica that had a damaged log comes back and says nothing of it: it died when what ended its
-    /// repair was durable, and before it could tell. What it may have lost it had voted for at its promise
-    /// or below, so the first leadership above counts; unless its log had told that all of it is chosen, for then
-    /// that may have been enough.
-    fn back_whole(&mut self, node: Node) -> Finding {
+    /// A replica crashed during a repair and has booted again.
+    ///
+    /// Without a durable snapshot the repair has no effect, and excuses no missing vote. With one it was
+    /// complete. The lost votes were at the replica's promise or below, so the first higher leader bounds
+    /// them. If the log had shown them all to be in chosen slots, the repair may not have needed that leader.
+    fn close_earlier_repair(&mut self, node: Node) -> Finding {
         let acceptor = of_node(&mut self.acceptors, node)?;
-        let (promised, from) = (acceptor.promised, acceptor.chosen_below);
+        acceptor.repairs = None;
+        let Some(from) = acceptor.repair_snapshot.take() else {
+            return Ok(());
+        };
+        let promised = acceptor.promised;
         let above = self.led.iter().copied().find(|ballot| *ballot > promised);
         if acceptor.told {
-            acceptor.repairs = None;
             let perhaps = above.map(|ballot| Repaired {
                 ballot,
                 from,
@@ -467,7 +479,7 @@ impl Ghost {
         self.checked += 1;
         let chosen_below = self.chosen_below;
         let acceptor = of_node(&mut self.acceptors, node)?;
-        acceptor.repairs = None;
+        (acceptor.repairs, acceptor.repair_snapshot) = (None, None);
         if ballot == BallotWord::NONE {
             return if below > chosen_below {
                 Err(format!(

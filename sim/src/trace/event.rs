@@ -117,6 +117,9 @@ pub enum Fact {
     /// A file of it is damaged, and will be replaced: nothing needed it yet.
     FoundDamage(FileName),
     /// Its log is damaged, and votes of it may be lost: it is no witness of what it voted for.
+    ///
+    /// If the replica crashes before [`Fact::Repaired`], the repair counts as complete only if a snapshot
+    /// became durable during it.
     Repairs {
         /// Those were in slots that are chosen, as its log tells: it leaves out no other vote.
         is_chosen: bool,

@@ -38,7 +38,10 @@ impl<O: Observer> World<O> {
                 Fact::Repairs { is_chosen } => {
                     self.voted[node].repairs(*is_chosen);
                     self.machines[node].repairs = true;
-                    self.distrusts(who, "its log is damaged", true);
+                    // No replica can tell a bad sector from read errors that outlast its retries.
+                    if !self.ledger.reads_kept_failing(who) {
+                        self.distrusts(who, "its log is damaged", true);
+                    }
                 }
                 Fact::Repaired { below, .. } => {
                     self.machines[node].repairs = false;

@@ -158,6 +158,13 @@ impl Ledger {
         self.copy_lost(node) || self.of(node).is_some_and(|record| record.unread > 0)
     }
 
+    /// Whether more reads failed in this boot than the node tolerates.
+    #[must_use]
+    pub fn reads_kept_failing(&self, node: Node) -> bool {
+        self.of(node)
+            .is_some_and(|record| record.unread > self.borne)
+    }
+
     /// Whether the node's copy does not count towards what the cluster must remember. A halt for
     /// good, because of the disk, is excused by nothing less.
     #[must_use]
@@ -221,9 +228,9 @@ mod tests {
         let mut ledger = Ledger::new(3, 0);
         ledger.failed(TWO, false);
         assert!(ledger.excuses_halt(TWO) && !ledger.excuses_halt(ONE));
-        assert!(!ledger.explains_damage(TWO));
+        assert!(!ledger.explains_damage(TWO) && !ledger.reads_kept_failing(TWO));
         ledger.failed(TWO, true);
-        assert!(ledger.explains_damage(TWO));
+        assert!(ledger.explains_damage(TWO) && ledger.reads_kept_failing(TWO));
         assert_eq!(ledger.owed(&[ONE, TWO]), Owed::Answers);
         ledger.booted(TWO);
         assert!(!ledger.excuses_halt(TWO));

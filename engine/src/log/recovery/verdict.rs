@@ -1,8 +1,6 @@
 //! What a node's files hold, once all of them were read.
 
-use std::collections::BTreeMap;
-
-use synod_port::files::Bytes;
+use synod_port::files::FileName;
 
 use super::{Found, ROUNDS, Recovery, What};
 use crate::bugs::Bug;
@@ -13,69 +11,98 @@ use crate::io::Halt;
 use crate::log::archive::{self, Base, Filed};
 use crate::log::promise::{Copy, SyncedEnd};
 use crate::log::replay::salvage::salvage;
-use crate::log::replay::{Extent, Replayed, begun_anew, highest_group, replay};
+use crate::log::replay::{Extent, Replayed, highest_group, replay};
 use crate::log::sector::Sector;
 use crate::log::segment::{Header, NO_CUT, log_name, name};
 use crate::probe::Probe;
 use crate::record::Record;
 
 impl Recovery {
-    pub(super) fn conclude<P: Probe>(&mut self, probe: &mut P) -> Result<Found, Halt> {
+    /// Judges the files as they have been read so far.
+    pub(super) fn conclude<P: Probe>(&self, probe: &mut P) -> Result<Found, Halt> {
         let copy = self.promise(probe)?;
-        self.add_missing_segments(copy.synced.segment);
+        let mut files = self.clone();
+        let abandoned = files.take_abandoned_segments();
+        files.add_missing_segments(copy.synced.segment);
+        files.ruin_unread_snapshots()?;
+        let mut found = match files.clone().whole(copy, probe) {
+            // An intact record of a newer version is not corruption, and a repair would destroy it.
+            Err(_) if self.unsupported().is_some() => return Err(Halt::Foreign),
+            Err(why @ (Halt::LogDamaged { .. } | Halt::SnapshotLost)) => {
+                if self.identity.others_elect() {
+                    files.lost(copy, why, probe)
+                } else if self.unread.is_empty() {
+                    return Err(why);
+                } else {
+                    return Err(Halt::Unreadable);
+                }
+            }
+            found => found?,
+        };
+        found.spent.extend(abandoned);
+        if found.lost.is_some() && !found.lost_is_chosen && !self.unread.is_empty() {
+            found.reread = Some(Box::new(self.clone()));
+        }
+        Ok(found)
+    }
+
+    /// Takes out the segments of repairs that wrote no snapshot. The node gave no promise and no vote during
+    /// such a repair, so the old log is judged as if the repair had never begun.
+    fn take_abandoned_segments(&mut self) -> Vec<FileName> {
+        let mut abandoned = Vec::new();
+        self.segments.retain(|number, bytes| {
+            let header = Header::read(bytes).and_then(Result::ok);
+            let is_abandoned = header.is_some_and(|header| {
+                header.number == *number && header.provisional_since > self.newest_snapshot
+            });
+            abandoned.extend(is_abandoned.then(|| log_name(*number)));
+            !is_abandoned
+        });
+        abandoned
+    }
+
+    /// Counts unreadable snapshots as corrupt. While the whole disk fails, the newest one is worth a halt.
+    fn ruin_unread_snapshots(&mut self) -> Result<(), Halt> {
         let newest = self.snapshots.last_key_value().map(|(number, _)| *number);
         for what in &self.unread {
             if let What::Snapshot(number, _) = what {
-                // It is needed if it is the newest.
                 if !self.is_damage() && Some(*number) > newest {
                     return Err(Halt::Unreadable);
                 }
                 self.ruined.push(name(archive::PREFIX, *number));
             }
         }
-        let (segments, snapshots) = (self.segments.clone(), std::mem::take(&mut self.snapshots));
-        let snapshots: Vec<Filed> = snapshots.into_values().collect();
-        let found = self.whole(copy, snapshots.clone(), probe);
-        self.segments.clone_from(&segments);
-        match found {
-            // An intact record of a newer version is not corruption, and a repair would destroy it.
-            Err(_) if self.unsupported().is_some() => Err(Halt::Foreign),
-            Err(why @ (Halt::LogDamaged { .. } | Halt::SnapshotLost))
-                if self.identity.others_elect() =>
-            {
-                let saved = snapshots
-                    .iter()
-                    .map(|filed| name(archive::PREFIX, filed.number));
-                let logs = segments.keys().copied().chain(self.unread_segments());
-                // What a repair has replaced may be back, and is another log than the one behind it.
-                let base = snapshots.last().map(|newest| newest.base);
-                let behind = segments.range(base.unwrap_or_default().segment..);
-                let spent = begun_anew(behind);
-                let logs = logs.filter(|segment| !spent.contains(segment));
-                let mut ruins: Vec<_> = logs.map(log_name).collect();
-                ruins.extend(saved.chain(self.ruined.iter().copied()));
-                let highest = highest_group(&segments).max(copy.synced.group);
-                let highest = highest.max(base.unwrap_or_default().group);
-                let left = self.salvage(&segments, base, copy.synced.group, probe);
-                let lost_is_chosen = left.is_some();
-                Ok(Found {
-                    copy,
-                    promises: std::mem::take(&mut self.promises),
-                    log: Replayed {
-                        records: left.unwrap_or_default(),
-                        ..Replayed::nothing_above(highest)
-                    },
-                    snapshots: snapshots.into_iter().next_back().into_iter().collect(),
-                    spent: spent.into_iter().map(log_name).collect(),
-                    litter: Vec::new(),
-                    ruins,
-                    lost: Some(why),
-                    lost_is_chosen,
-                    part: self.part,
-                    number: self.number,
-                })
-            }
-            found => found,
+        Ok(())
+    }
+
+    /// The start of a repair: the newest intact snapshot, and the records that can be salvaged.
+    fn lost<P: Probe>(self, copy: Copy, why: Halt, probe: &mut P) -> Found {
+        let logs = self.segments.keys().copied().chain(self.unread_segments());
+        let snapshots = self.snapshots.keys();
+        let mut ruins: Vec<_> = logs.map(log_name).collect();
+        ruins.extend(snapshots.map(|number| name(archive::PREFIX, *number)));
+        ruins.extend(&self.ruined);
+        let newest = self.snapshots.values().next_back();
+        let base = newest.map(|newest| newest.base);
+        let highest = highest_group(&self.segments).max(copy.synced.group);
+        let highest = highest.max(base.unwrap_or_default().group);
+        let left = self.salvage(base, copy.synced.group, probe);
+        Found {
+            copy,
+            lost: Some(why),
+            lost_is_chosen: left.is_some(),
+            reread: None,
+            log: Replayed {
+                records: left.unwrap_or_default(),
+                ..Replayed::nothing_above(highest)
+            },
+            snapshots: newest.cloned().into_iter().collect(),
+            spent: Vec::new(),
+            litter: Vec::new(),
+            ruins,
+            promises: self.promises,
+            part: self.part,
+            number: self.number,
         }
     }
 
@@ -105,13 +132,12 @@ impl Recovery {
     /// The records that are left of a damaged log, when all that is lost was about slots that are chosen.
     fn salvage<P: Probe>(
         &self,
-        segments: &BTreeMap<u64, Bytes>,
         newest: Option<Base>,
         known: u64,
         probe: &mut P,
     ) -> Option<Vec<Record>> {
         let base = newest.unwrap_or(Base {
-            segment: *segments.first_key_value()?.0,
+            segment: *self.segments.first_key_value()?.0,
             group: 1,
         });
         let mut unread = self.unread_segments();
@@ -119,18 +145,14 @@ impl Recovery {
         if unread.any(|segment| segment >= base.segment) || !self.ruined.is_empty() {
             return None;
         }
-        let behind = segments.range(base.segment..);
+        let behind = self.segments.range(base.segment..);
         let behind: Vec<_> = behind.map(|(of, bytes)| (*of, bytes.clone())).collect();
         salvage(self.identity, &behind, base, known, probe)
     }
 
     /// What the files hold when nothing is damaged that matters.
-    fn whole<P: Probe>(
-        &mut self,
-        copy: Copy,
-        snapshots: Vec<Filed>,
-        probe: &mut P,
-    ) -> Result<Found, Halt> {
+    fn whole<P: Probe>(mut self, copy: Copy, probe: &mut P) -> Result<Found, Halt> {
+        let snapshots: Vec<Filed> = std::mem::take(&mut self.snapshots).into_values().collect();
         let base = self.base(&snapshots, probe)?;
         // An older snapshot is worth as much as the log behind it.
         let newest = snapshots.last().map(|newest| newest.number);
@@ -203,6 +225,7 @@ impl Recovery {
             ruins,
             lost: None,
             lost_is_chosen: false,
+            reread: None,
             part: self.part,
             number: self.number,
         })

@@ -47,7 +47,7 @@ pub(crate) fn salvage<P: Probe>(
     let synced = opened.iter().map(Segment::watermark).max();
     assume_strictest_cuts(&mut opened, base);
     let synced = synced.unwrap_or(0).max(known);
-    // Another start has found this log damaged, and begun anew: how far it went nobody knows any more.
+    // A repair has replaced this log with a later one, so the end of this one is unknown.
     let is_another = |segment: &Segment<'_>| segment.header.first >= base.group + UNHEARD_OF;
     if synced >= base.group + UNHEARD_OF || opened.iter().any(is_another) {
         return None;

@@ -3,6 +3,7 @@
 use synod_port::files::{DiskError, FileName, OpId};
 
 use super::Told;
+use super::repair::Repair;
 use crate::bugs::Bug;
 use crate::contract;
 use crate::fact::Fact;
@@ -11,7 +12,7 @@ use crate::log::archive::Archive;
 use crate::log::cold::{Cold, Holds};
 use crate::log::disk::{Disk, Ended};
 use crate::log::fetched::Fetched;
-use crate::log::promise::{Keeper, Kept};
+use crate::log::promise::{Keeper, Kept, SyncedEnd};
 use crate::log::scrub::Scrubber;
 use crate::log::writer::{Writer, Wrote};
 use crate::probe::Probe;
@@ -28,6 +29,7 @@ pub(super) struct Open {
     pub(super) damaged: Vec<FileName>,
     /// Files of a damaged log, and damaged snapshots, which go once a snapshot makes up for them.
     pub(super) ruins: Vec<FileName>,
+    pub(super) repair: Option<Repair>,
 }
 
 impl Open {
@@ -42,7 +44,7 @@ impl Open {
         if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
             // Nothing else tells of a last segment that is gone.
             if self.writer.has_begun_another() {
-                self.keeper.note(self.writer.synced_end(), disk, probe);
+                self.keeper.note(self.synced_end(), disk, probe);
             }
             return Some(match wrote {
                 Wrote::Opened => Told::Durable(Lsn(0)),
@@ -60,6 +62,11 @@ impl Open {
         }
         if let Some((of, bytes)) = self.fetched.on_disk(op, ended, disk) {
             return Some(Told::Begun(of, bytes));
+        }
+        if let Some(repair) = &mut self.repair
+            && let Some(told) = repair.on_disk(now, op, ended, disk, probe)
+        {
+            return Some(told);
         }
         if *ended == Err(DiskError::NoSpace) {
             self.fetched.remove(disk);
@@ -80,7 +87,28 @@ impl Open {
         for file in self.ruins.drain(..) {
             disk.remove(file);
         }
-        Some(Told::Saved(archived.below))
+        let below = archived.below;
+        let Some(repair) = &mut self.repair else {
+            return Some(Told::Saved(below));
+        };
+        let new_end = self.writer.synced_end();
+        self.writer.confirm();
+        self.keeper.note(new_end, disk, probe);
+        *repair = Repair::Confirming { below, new_end };
+        None
+    }
+
+    /// The end of the log that the promise is to describe.
+    pub(super) fn synced_end(&self) -> SyncedEnd {
+        let old_end = self.repair.as_ref().and_then(Repair::old_end);
+        old_end.unwrap_or_else(|| self.writer.synced_end())
+    }
+
+    /// Reports the repair's snapshot as saved, once the repair is complete.
+    pub(super) fn finish_repair(&mut self) -> Option<Told> {
+        let below = self.repair.as_ref()?.completed(&self.keeper)?;
+        self.repair = None;
+        Some(Told::Saved(below))
     }
 
     /// Reads on, when it is time for it.

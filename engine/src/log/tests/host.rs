@@ -123,8 +123,14 @@ impl<P: Probe> Host<P> {
         );
         self.store.holds_together(&self.probe);
         self.collect(out);
+        self.on_told(told);
+        let polled = self.store.poll();
+        self.on_told(polled);
+    }
+
+    fn on_told(&mut self, told: Option<Told>) {
         match told {
-            None => (),
+            None | Some(Told::Reread { .. }) => (),
             Some(Told::Ready(recovered)) => self.on_ready(recovered),
             Some(Told::Durable(Lsn(lsn))) => self.acked = self.acked.max(lsn),
             Some(Told::Promised(ballot)) => self.promised = self.promised.max(ballot),

@@ -118,6 +118,7 @@ impl Writer {
             sectors: self.sectors.max(needed.next_multiple_of(8)),
             grid: self.grid,
             previous,
+            provisional_since: self.provisional_since,
         };
         self.making = Some(Making {
             number,
@@ -204,6 +205,7 @@ pub(super) mod tests {
             cut: NO_CUT,
             above: [].into(),
             extents: Vec::new(),
+            is_provisional: false,
         }
     }
 

@@ -225,34 +225,37 @@ fn who_died_as_its_repair_ended_comes_back_whole() {
     }
     vote(&mut ghost, 2, 5, (1, 0), 8).unwrap();
     fact(&mut ghost, 2, Fact::Repairs { is_chosen: false }).unwrap();
-    let back = |ghost: &mut Ghost, chosen_below, says_so: bool| {
-        let recovered = Fact::Recovered {
-            promised: (1, 0),
-            chosen_below,
-            torn: false,
-        };
+    // The replica crashes, with or without a durable snapshot of the slots below `saved`, and boots.
+    let back = |ghost: &mut Ghost, saved: Option<u64>, says_so: bool| {
+        if let Some(below) = saved {
+            let snapshot = Durable::Snapshot { below };
+            ghost.hear(&Signal::Durable(Node(2), &snapshot)).unwrap();
+        }
         ghost.hear(&Signal::Boot(Node(2))).unwrap();
         ghost.chosen_below = 5;
-        fact(ghost, 2, recovered).unwrap();
         if says_so {
             fact(ghost, 2, Fact::Repairs { is_chosen: false }).unwrap();
         }
         ghost.hear(&Signal::Ready(Node(2)))
     };
     let lost = |ghost: &Ghost| ghost.may_have_lost(Node(2), 5, BallotWord::of((1, 0)));
-    back(&mut ghost, 5, false).unwrap();
-    assert!(!lost(&ghost), "nobody has led since");
+    let mut leaderless = ghost.clone();
+    back(&mut leaderless, Some(5), false).unwrap();
+    assert!(!lost(&leaderless), "no leader was elected since");
     ghost.led.push(BallotWord::of((2, 1)));
-    back(&mut ghost, 4, true).unwrap();
+    back(&mut ghost, None, true).unwrap();
     assert!(!lost(&ghost), "it still has a damaged log");
-    let error = back(&mut ghost.clone(), 4, false).unwrap_err();
+    let mut on_old_log = ghost.clone();
+    back(&mut on_old_log, None, false).unwrap();
+    assert!(!lost(&on_old_log), "an abandoned repair excuses nothing");
+    let error = back(&mut ghost.clone(), Some(4), false).unwrap_err();
     assert!(error.contains("slot 4 was chosen at 1.r1"), "{error}");
     let mut told = ghost.clone();
     fact(&mut told, 2, Fact::Repairs { is_chosen: true }).unwrap();
-    back(&mut told, 4, false).unwrap();
+    back(&mut told, Some(4), false).unwrap();
     assert!(lost(&told), "or a leadership above did");
     vote(&mut told, 1, 5, (1, 0), 8).unwrap();
-    back(&mut ghost, 5, false).unwrap();
+    back(&mut ghost, Some(5), false).unwrap();
     assert!(lost(&ghost));
     let error = vote(&mut ghost, 1, 5, (1, 0), 8).unwrap_err();
     assert!(error.contains("with the vote of r3"), "{error}");

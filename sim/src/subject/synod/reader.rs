@@ -16,6 +16,7 @@
 //!
 //! A ballot is a round (u64) and a node (u8). [`media`] reads files.
 
+mod headers;
 pub mod media;
 mod sectors;
 mod snapshots;

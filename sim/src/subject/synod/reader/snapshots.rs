@@ -15,6 +15,19 @@ const PLACE: u64 = 1 << 63;
 #[derive(Clone, Default, Debug)]
 pub(super) struct Snapshots {
     waiting: Vec<(u64, u64)>,
+    /// The snapshot whose first sectors were synced last. A large one takes several syncs.
+    partial: Option<Partial>,
+}
+
+/// A snapshot that is on the disk up to some sector.
+#[derive(Clone, Copy, Debug)]
+struct Partial {
+    number: u64,
+    below: u64,
+    /// The first sector that is not on the disk.
+    next: u64,
+    /// The number of sectors in the file.
+    end: u64,
 }
 
 impl Snapshots {
@@ -29,7 +42,7 @@ impl Snapshots {
         let Some(number) = file.as_bytes().strip_prefix(b"new-").and_then(number) else {
             return;
         };
-        let Some(below) = whole(number, sectors) else {
+        let Some(below) = self.completes(number, sectors) else {
             return;
         };
         if told {
@@ -54,22 +67,39 @@ impl Snapshots {
             !durable
         });
     }
+
+    /// The first slot that is not in the snapshot, if it is whole with these sectors.
+    fn completes(&mut self, number: u64, sectors: &[(u32, &[u8])]) -> Option<u64> {
+        let mut rest = sectors;
+        if let [(0, header), behind @ ..] = sectors {
+            // A power loss can free a number for another file.
+            self.waiting.retain(|(other, _)| *other != number);
+            (self.partial, rest) = (Partial::of(number, header), behind);
+        }
+        let mut partial = self.partial.take_if(|partial| partial.number == number)?;
+        for (index, sector) in rest {
+            let sector = <&[u8; SECTOR]>::try_from(*sector).ok()?;
+            if u64::from(*index) != partial.next || !is_sound(PLACE | number, *index, sector) {
+                return None;
+            }
+            partial.next += 1;
+        }
+        self.partial = (partial.next < partial.end).then_some(partial);
+        (partial.next == partial.end).then_some(partial.below)
+    }
 }
 
-/// The first slot that is not in the snapshot, if these sectors are all of it.
-fn whole(number: u64, sectors: &[(u32, &[u8])]) -> Option<u64> {
-    let ((0, header), rest) = sectors.split_first()? else {
-        return None;
-    };
-    let sound = header.len() == SECTOR
-        && crc32_iscsi(&header[4..]).to_le_bytes() == header[..4]
-        && &header[4..8] == MAGIC;
-    let length = usize::try_from(word(header, 8)).ok()?;
-    let follow = (1..).zip(rest).all(|(index, (place, sector))| {
-        *place == index
-            && <&[u8; SECTOR]>::try_from(*sector)
-                .is_ok_and(|sector| is_sound(PLACE | number, index, sector))
-    });
-    let all = rest.len() == length.div_ceil(PAYLOAD_MAX);
-    (sound && follow && all).then(|| word(header, 24))
+impl Partial {
+    /// Reads the header of a snapshot, if it is intact.
+    fn of(number: u64, header: &[u8]) -> Option<Self> {
+        let sound = header.len() == SECTOR
+            && crc32_iscsi(&header[4..]).to_le_bytes() == header[..4]
+            && &header[4..8] == MAGIC;
+        sound.then(|| Self {
+            number,
+            below: word(header, 24),
+            next: 1,
+            end: 1 + word(header, 8).div_ceil(PAYLOAD_MAX as u64),
+        })
+    }
 }

@@ -1,0 +1,95 @@
+//! The files during a repair. Nothing is irreversible until the repair's snapshot is durable.
+//!
+//! The new log is provisional, and the promise goes on describing the old log. After a crash the next boot
+//! discards the new log and judges the old one again. So a read error that passes costs nothing, and salvaged
+//! records survive any number of crashes.
+
+use synod_port::files::OpId;
+
+use super::Told;
+use crate::ids::Slot;
+use crate::log::disk::{Disk, Ended};
+use crate::log::promise::{Keeper, SyncedEnd};
+use crate::log::recovery::Recovery;
+use crate::probe::Probe;
+use crate::time::{Mono, Now};
+
+/// How far a repair has come.
+#[derive(Clone, Debug)]
+pub(super) enum Repair {
+    /// The snapshot is not durable yet.
+    Provisional {
+        /// The end of the old log, as the promise has it.
+        old_end: SyncedEnd,
+        /// Retries the files that could not be read at boot.
+        reread: Option<Box<Recovery>>,
+    },
+    /// The snapshot is durable. The node votes again once the promise describes the new log: otherwise losing
+    /// the snapshot's file could bring the old log back, without those votes.
+    Confirming {
+        /// The first slot that is not in the snapshot.
+        below: Slot,
+        /// The end of the new log.
+        new_end: SyncedEnd,
+    },
+}
+
+impl Repair {
+    /// The end of the log that the promise must keep, while the new log is provisional.
+    pub(super) const fn old_end(&self) -> Option<SyncedEnd> {
+        match self {
+            Self::Provisional { old_end, .. } => Some(*old_end),
+            Self::Confirming { .. } => None,
+        }
+    }
+
+    /// The first slot that is not in the repair's snapshot, once the repair is complete.
+    pub(super) fn completed(&self, keeper: &Keeper) -> Option<Slot> {
+        match self {
+            Self::Confirming { below, new_end } if keeper.has_noted(*new_end) => Some(*below),
+            _ => None,
+        }
+    }
+
+    /// The retry of unreadable files, while there is one.
+    pub(super) fn reread(&mut self) -> Option<&mut Recovery> {
+        match self {
+            Self::Provisional { reread, .. } => reread.as_deref_mut(),
+            Self::Confirming { .. } => None,
+        }
+    }
+
+    /// When the unreadable files are tried again.
+    pub(super) fn deadline(&self) -> Option<Mono> {
+        match self {
+            Self::Provisional { reread, .. } => reread.as_ref()?.deadline(),
+            Self::Confirming { .. } => None,
+        }
+    }
+
+    /// Takes the completion of a retried read. Returns the old log once it can be trusted.
+    pub(super) fn on_disk<P: Probe>(
+        &mut self,
+        now: Now,
+        op: OpId,
+        ended: &Ended,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> Option<Told> {
+        let Self::Provisional { reread, .. } = self else {
+            return None;
+        };
+        let verdict = reread
+            .as_mut()?
+            .on_disk(now, op, ended.clone(), disk, probe)?;
+        let mut found = match verdict {
+            Ok(found) => found,
+            Err(halt) => return Some(Told::Halt(halt)),
+        };
+        *reread = found.reread;
+        (found.lost.is_none() || found.lost_is_chosen).then(|| Told::Reread {
+            snapshot: found.snapshots.pop().map(|filed| filed.snapshot),
+            records: found.log.records,
+        })
+    }
+}

@@ -1,0 +1,301 @@
+//! Tests of the reader on files that are written by hand.
+
+use super::by_hand::{borrowed, group, name, promise, vote};
+use super::*;
+
+fn synced(media: &mut Media, file: &str, sectors: &[(u32, Vec<u8>)]) -> Vec<Durable> {
+    let mut found = Vec::new();
+    media.synced(name(file), &borrowed(sectors), &mut found);
+    found
+}
+
+fn named(media: &mut Media, names: &[&str]) -> Vec<Durable> {
+    let mut found = Vec::new();
+    media.named(
+        &names.iter().map(|file| name(file)).collect::<Vec<_>>(),
+        &mut found,
+    );
+    found
+}
+
+fn found(slot: u64, value: &[u8]) -> Durable {
+    Durable::Vote {
+        slot,
+        ballot: (3, 1),
+        value: value_hash(value),
+    }
+}
+
+#[test]
+fn a_group_gives_its_votes_and_what_was_learned() {
+    let mut media = Media::default();
+    named(&mut media, &["log-00000007"]);
+    let learned = [&11u32.to_le_bytes()[..], &[2], &4u64.to_le_bytes(), b"xy"].concat();
+    let records = [vote(4, (3, 1), b"abc"), learned, vote(5, (3, 1), b"")];
+    assert_eq!(
+        synced(&mut media, "log-00000007", &group(7, 1, 1, &records)),
+        [
+            found(4, b"abc"),
+            Durable::Learned {
+                slot: 4,
+                value: value_hash(b"xy"),
+            },
+            found(5, b""),
+        ]
+    );
+    assert_eq!(synced(&mut media, "other", &group(7, 1, 1, &records)), []);
+}
+
+#[test]
+fn a_group_of_many_sectors_counts_when_it_is_whole() {
+    let mut media = Media::default();
+    named(&mut media, &["log-00000001"]);
+    let long = vec![9; 1200];
+    let sectors = group(1, 5, 2, &[vote(4, (3, 1), &long)]);
+    assert_eq!(sectors.len(), 3);
+    assert_eq!(
+        synced(&mut media.clone(), "log-00000001", &sectors),
+        [found(4, &long)]
+    );
+    assert_eq!(
+        synced(&mut media.clone(), "log-00000001", &sectors[1..]),
+        []
+    );
+    assert_eq!(synced(&mut media, "log-00000001", &sectors[..2]), []);
+    assert_eq!(
+        synced(&mut media, "log-00000001", &sectors[2..]),
+        [found(4, &long)]
+    );
+}
+
+#[test]
+fn no_flipped_bit_and_no_misdirected_sector_gives_a_vote() {
+    let mut media = Media::default();
+    named(&mut media, &["log-00000001", "log-00000002"]);
+    let sectors = group(1, 5, 2, &[vote(4, (3, 1), b"abc")]);
+    for at in 0..SECTOR {
+        let mut damaged = sectors.clone();
+        damaged[0].1[at] ^= 0x10;
+        assert_eq!(
+            synced(&mut media, "log-00000001", &damaged),
+            [],
+            "byte {at}"
+        );
+    }
+    let moved = vec![(6, sectors[0].1.clone())];
+    assert_eq!(synced(&mut media, "log-00000001", &moved), []);
+    assert_eq!(synced(&mut media, "log-00000002", &sectors), []);
+    assert_eq!(
+        synced(
+            &mut media,
+            "log-00000001",
+            &[(3, vec![0; SECTOR]), (4, vec![0; 100])]
+        ),
+        []
+    );
+    assert_eq!(
+        synced(&mut media, "log-00000001", &sectors),
+        [found(4, b"abc")]
+    );
+}
+
+#[test]
+fn a_prepared_segment_counts_once_its_name_is_durable() {
+    let mut media = Media::default();
+    named(&mut media, &["log-00000001"]);
+    let sectors = group(2, 1, 3, &[vote(4, (3, 1), b"abc")]);
+    assert_eq!(synced(&mut media, "tmp-00000002", &sectors), []);
+    assert_eq!(named(&mut media, &["log-00000001", "tmp-00000002"]), []);
+    let mut fork = media.fork();
+    assert_eq!(
+        named(&mut media, &["log-00000001", "log-00000002"]),
+        [found(4, b"abc")]
+    );
+    assert_eq!(named(&mut media, &["log-00000001", "log-00000002"]), []);
+    let mut again = Vec::new();
+    fork.named(&[name("log-00000002")], &mut again);
+    assert_eq!(again, [found(4, b"abc")]);
+    synced(&mut media, "tmp-00000003", &sectors);
+    assert_eq!(
+        named(&mut media, &["log-00000004"]),
+        [],
+        "a segment that was given up"
+    );
+    assert!(media.waiting.is_empty());
+    let late = group(3, 1, 4, &[vote(5, (3, 1), b"abc")]);
+    assert_eq!(
+        synced(&mut media, "log-00000003", &late),
+        [],
+        "the rename was never made durable"
+    );
+    assert_eq!(
+        synced(&mut Media::default(), "log-00000003", &late),
+        [found(5, b"abc")],
+        "names are not told"
+    );
+}
+
+#[test]
+fn a_prepared_segment_that_was_begun_anew_forgets_what_was_in_it() {
+    let mut media = Media::default();
+    named(&mut media, &[]);
+    let header = (0, vec![0; SECTOR]);
+    let mut sectors = group(2, 1, 3, &[vote(4, (3, 1), b"abc")]);
+    sectors.insert(0, header.clone());
+    assert_eq!(synced(&mut media, "tmp-00000002", &sectors), []);
+    assert_eq!(synced(&mut media, "tmp-00000002", &[header]), []);
+    assert_eq!(named(&mut media, &["log-00000002"]), []);
+}
+
+/// The first sector of a segment.
+fn header(cut: u64, provisional_since: u64) -> Vec<(u32, Vec<u8>)> {
+    let mut sector = vec![0; SECTOR];
+    sector[40..48].copy_from_slice(&cut.to_le_bytes());
+    sector[80..88].copy_from_slice(&provisional_since.to_le_bytes());
+    vec![(0, sealed(sector))]
+}
+
+fn sealed(mut sector: Vec<u8>) -> Vec<u8> {
+    let sum = crc32_iscsi(&sector[4..]);
+    sector[..4].copy_from_slice(&sum.to_le_bytes());
+    sector
+}
+
+#[test]
+fn a_group_that_is_void_when_it_reaches_the_disk_does_not_count() {
+    let mut media = Media::default();
+    named(&mut media, &["log-00000001"]);
+    synced(&mut media, "tmp-00000002", &header(2, 0));
+    let late = group(1, 3, 3, &[vote(4, (3, 1), b"abc")]);
+    assert_eq!(synced(&mut media.clone(), "log-00000001", &late).len(), 1);
+    named(&mut media, &["log-00000001", "log-00000002"]);
+    assert_eq!(synced(&mut media, "log-00000001", &late), []);
+}
+
+#[test]
+fn a_provisional_log_counts_with_its_snapshot() {
+    let mut media = Media::default();
+    named(&mut media, &[]);
+    synced(&mut media, "tmp-00000002", &header(9, 2));
+    named(&mut media, &["log-00000002"]);
+    let salvaged = group(2, 1, 10, &[vote(4, (3, 1), b"abc")]);
+    assert_eq!(synced(&mut media, "log-00000002", &salvaged), []);
+    // A snapshot with one byte of state takes two sectors, which two syncs cover here.
+    let save = |media: &mut Media| {
+        let mut first = vec![0; SECTOR];
+        first[4..9].copy_from_slice(b"SSN1\x01");
+        synced(media, "new-00000003", &[(0, sealed(first))]);
+        synced(media, "new-00000003", &group(1 << 63 | 3, 1, 1, &[vec![7]]));
+        named(media, &["log-00000002", "snap-00000003"])
+    };
+    let snapshot = Durable::Snapshot { below: 0 };
+    assert_eq!(
+        save(&mut media.clone()),
+        [found(4, b"abc"), snapshot.clone()]
+    );
+    synced(&mut media, "tmp-00000003", &header(1, 0));
+    assert_eq!(
+        save(&mut media),
+        [snapshot],
+        "a later boot went back to the old log"
+    );
+}
+
+#[test]
+fn a_promise_counts_in_both_copies() {
+    let mut media = Media::default();
+    let [a, b] = ["promise-a-00000001", "promise-b-00000001"];
+    assert_eq!(synced(&mut media, a, &promise((1, 0))), []);
+    assert_eq!(
+        synced(&mut media, b, &promise((1, 0))),
+        [Durable::Promise((1, 0))]
+    );
+    assert_eq!(named(&mut media, &[a, b]), []);
+    assert_eq!(synced(&mut media, a, &promise((5, 2))), []);
+    assert_eq!(
+        synced(&mut media, b, &promise((5, 2))),
+        [Durable::Promise((5, 2))]
+    );
+    let mut damaged = promise((6, 2));
+    damaged[0].1[33] ^= 1;
+    assert_eq!(
+        synced(&mut media, a, &damaged),
+        [],
+        "the other copy still tells it"
+    );
+    assert_eq!(
+        synced(&mut media, b, &promise((6, 2))),
+        [Durable::Promise((6, 2))]
+    );
+}
+
+#[test]
+fn a_new_pair_counts_when_the_old_one_is_durably_removed() {
+    let mut media = Media::default();
+    let [a, b, a2, b2] = [
+        "promise-a-00000001",
+        "promise-b-00000001",
+        "promise-a-00000002",
+        "promise-b-00000002",
+    ];
+    named(&mut media, &[a, b]);
+    synced(&mut media, a, &promise((1, 0)));
+    assert_eq!(
+        synced(&mut media, b, &promise((1, 0))),
+        [Durable::Promise((1, 0))]
+    );
+    assert_eq!(synced(&mut media, a2, &promise((7, 1))), []);
+    assert_eq!(synced(&mut media, b2, &promise((7, 1))), []);
+    assert_eq!(named(&mut media, &[a, b, a2, b2]), []);
+    assert_eq!(named(&mut media, &[a2, b2]), [Durable::Promise((7, 1))]);
+}
+
+#[test]
+fn a_copy_whose_name_was_lost_says_nothing_of_a_later_file_of_that_name() {
+    let mut media = Media::default();
+    let [a, b, a2, b2] = [
+        "promise-a-00000001",
+        "promise-b-00000001",
+        "promise-a-00000002",
+        "promise-b-00000002",
+    ];
+    named(&mut media, &[a, b]);
+    synced(&mut media, a, &promise((7, 1)));
+    assert_eq!(synced(&mut media, a2, &promise((6, 1))), []);
+    assert_eq!(
+        synced(&mut media, b, &promise((7, 1))),
+        [Durable::Promise((7, 1))]
+    );
+    assert_eq!(
+        named(&mut media, &[a, b]),
+        [],
+        "a power loss took the second pair's names"
+    );
+    media.booted();
+    assert_eq!(
+        named(&mut media, &[a, b, a2, b2]),
+        [],
+        "the new files are named before anything in them is synced"
+    );
+}
+
+#[test]
+fn without_names_the_best_pair_counts() {
+    let mut media = Media::default();
+    for (file, ballot) in [
+        ("promise-a-00000001", (1, 0)),
+        ("promise-b-00000001", (1, 0)),
+        ("promise-a-00000002", (7, 1)),
+    ] {
+        synced(&mut media, file, &promise(ballot));
+    }
+    assert_eq!(
+        synced(&mut media, "promise-b-00000002", &promise((7, 1))),
+        [Durable::Promise((7, 1))]
+    );
+    assert_eq!(
+        synced(&mut media, "promise-a-00000003", &promise((7, 1))),
+        [],
+        "half a pair takes nothing back"
+    );
+}
