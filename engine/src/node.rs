@@ -200,6 +200,13 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         self.damage.filter(|_| replica.has_lost_votes())
     }
 
+    /// Whether the disk is so full that the node takes no new commands. That ends once the node has compacted
+    /// its log and holds room for its next snapshot again, or the operator frees space.
+    #[must_use]
+    pub fn is_low_on_space(&self) -> bool {
+        self.replica.as_ref().is_some_and(Replica::is_low_on_space)
+    }
+
     /// The log record or committed command that this version cannot decode, after a halt with
     /// [`Halt::Foreign`].
     #[must_use]
@@ -336,6 +343,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             (Some(Told::Reread { snapshot, records }), Some(replica)) => {
                 replica.on_reread(now.mono, snapshot, records, fx);
             }
+            (Some(Told::Space(level)), Some(replica)) => replica.on_space(now.mono, level, fx),
+            (Some(Told::Compact), Some(replica)) => replica.take_snapshot(fx),
             (Some(_), None) => {
                 unreachable!(
                     "the files tell of durability only after they told that they are ready"
@@ -409,13 +418,21 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 Some(ballot) => {
                     self.files(out, |store, disk, probe| store.promise(ballot, disk, probe))
                 }
-                None => match self.store.as_mut().and_then(Store::poll) {
+                None => match self.poll_files(out) {
                     None => return self.holds_together(now.mono),
                     told => told,
                 },
             };
             self.on_told(now, told, out);
         }
+    }
+
+    /// Lets the files act on the replica's present state.
+    #[inline]
+    fn poll_files(&mut self, out: &mut impl Sink) -> Option<Told> {
+        let (store, replica) = (self.store.as_mut()?, self.replica.as_mut()?);
+        let disk = &mut Disk::new(&mut self.ops, out);
+        store.poll(replica.compaction(), disk, replica.probe_mut())
     }
 
     /// Holds what is true between any two steps: the replica's lemmas, and that whatever waits for the

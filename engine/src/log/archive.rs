@@ -151,6 +151,8 @@ struct Kept {
     base: Base,
     /// Groups of sectors that its state takes.
     groups: u64,
+    /// The length of its file.
+    bytes: u64,
 }
 
 impl From<&Filed> for Kept {
@@ -159,6 +161,7 @@ impl From<&Filed> for Kept {
             number: filed.number,
             base: filed.base,
             groups: filed.groups().into(),
+            bytes: ((1 + filed.snapshot.state.len().div_ceil(sector::PAYLOAD)) * SECTOR) as u64,
         }
     }
 }
@@ -334,6 +337,22 @@ impl Archive {
     /// Where the log goes on behind the oldest snapshot.
     pub(crate) fn oldest(&self) -> Option<Base> {
         self.kept.first().map(|kept| kept.base)
+    }
+
+    /// The size of the newest snapshot's file in bytes, and where the log continues behind it. Both are zero if
+    /// there is none.
+    pub(crate) fn newest(&self) -> (u64, Base) {
+        let newest = self.kept.last();
+        newest.map_or_else(Default::default, |kept| (kept.bytes, kept.base))
+    }
+
+    /// Removes all snapshots but the newest, and returns where the log continues behind that one.
+    pub(crate) fn keep_newest_only(&mut self, disk: &mut Disk<'_>) -> Option<Base> {
+        let older = self.kept.len().checked_sub(1)?;
+        for kept in self.kept.drain(..older) {
+            disk.remove(file(kept.number));
+        }
+        self.oldest()
     }
 
     /// What is durable.

@@ -55,10 +55,15 @@ impl<'a> Disk<'a> {
     /// Gives up a script that may make these files.
     pub(crate) fn give_up(&mut self, script: &Script, files: impl IntoIterator<Item = FileName>) {
         for file in files {
-            match script.op {
-                Some(running) => self.ops.given_up.push((running, file)),
-                None => self.remove(file),
-            }
+            self.remove_after(script.op, file);
+        }
+    }
+
+    /// Removes a file once the operation that is running on it, if any, has ended.
+    pub(crate) fn remove_after(&mut self, running: Option<OpId>, file: FileName) {
+        match running {
+            Some(running) => self.ops.given_up.push((running, file)),
+            None => self.remove(file),
         }
     }
 
@@ -128,9 +133,9 @@ impl Script {
         Self { ops, at: 0, op }
     }
 
-    /// Whether this step is the last one.
-    pub(crate) const fn is_last(&self, step: usize) -> bool {
-        step + 1 == self.ops.len()
+    /// The operation of this step.
+    pub(crate) fn operation(&self, step: usize) -> &DiskOp {
+        &self.ops[step]
     }
 
     /// Takes a completion; none when it is not this script's. Removing what is not there counts as

@@ -9,7 +9,7 @@
 //! prepared; recovery removes it. `promise-a-NNNNNNNN` and `promise-b-NNNNNNNN` are the two copies
 //! of the promise; the number is the incarnation's generation of the pair. `snap-NNNNNNNN` is a
 //! snapshot, `new-NNNNNNNN` one that is being written; `archive` has their format. `part-NNNNNNNN` is one that a
-//! peer is sending, see `fetched`. `halt-NNNNNNNN` says that the node has found two values chosen in that slot: it
+//! peer is sending, see `fetched`. `reserve-NNNNNNNN` holds disk space with zeros, see `reserve`. `halt-NNNNNNNN` says that the node has found two values chosen in that slot: it
 //! halts at each boot, until somebody who knows better removes the file.
 //!
 //! # Identity
@@ -123,6 +123,8 @@
 //! does not begin with the first group, that is damage. So it is when the log says that a node went on from
 //! a later snapshot (kind 4): what that one brought is in no log.
 //!
+//! While disk space is low, only the newest snapshot and the log behind it are kept (`store::space`).
+//!
 //! # Files of this module
 //! `sector`, `segment`, `identity` and `promise` are the format; `replay` reads the log back, judges it, and tells
 //! what is left of it; `recovery` reads the files, `writer` appends, `promise` also keeps the pair, `archive` the
@@ -138,6 +140,7 @@ pub(crate) mod identity;
 pub(crate) mod promise;
 pub(crate) mod recovery;
 mod replay;
+mod reserve;
 pub(crate) mod scrub;
 pub(crate) mod sector;
 pub(crate) mod segment;

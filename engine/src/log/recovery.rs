@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use synod_port::files::{Bytes, DiskOk, DiskOp, FileName, OpId};
+use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use crate::bugs::Bug;
 use crate::config::SECTOR;
@@ -17,6 +17,7 @@ use crate::log::fetched;
 use crate::log::identity::Identity;
 use crate::log::promise::{Copy, generation_in};
 use crate::log::replay::{Replayed, UNHEARD_OF, undecodable_record};
+use crate::log::reserve;
 use crate::log::segment::{Header, log_name, name, number_in};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
@@ -60,6 +61,8 @@ pub(crate) struct Found {
     pub reread: Option<Box<Recovery>>,
     /// The number of the newest file that has parts of a snapshot.
     pub part: Option<u64>,
+    /// The number of the newest reserve file.
+    pub reserve: Option<u64>,
     /// One more than the number of any file but those of promises.
     pub number: u64,
 }
@@ -106,6 +109,7 @@ pub(crate) struct Recovery {
     /// Copies of the promise that could not be read.
     unreadable: Vec<FileName>,
     part: Option<u64>,
+    reserve: Option<u64>,
     /// An earlier boot has found two values for this slot.
     contradicted: Option<Slot>,
     number: u64,
@@ -160,6 +164,7 @@ impl Recovery {
             copies: Vec::new(),
             unreadable: Vec::new(),
             part: None,
+            reserve: None,
             contradicted: None,
             number: 1,
             generation: 0,
@@ -185,6 +190,11 @@ impl Recovery {
                 Progress::Step(_) => return None,
                 Progress::Failed(_) => {
                     disk.remove(name("tmp-", self.number - 1));
+                    // The next boot needs room for this trial.
+                    if let Some(number) = self.reserve.take_if(|_| ended == Err(DiskError::NoSpace))
+                    {
+                        disk.remove(name(reserve::PREFIX, number));
+                    }
                     return Some(self.conclude(probe));
                 }
                 Progress::Done => {}
@@ -398,9 +408,10 @@ impl Recovery {
             disk.remove(file);
         } else if let Some(number) = number_in(file, fetched::PREFIX) {
             self.number = self.number.max(number + 1);
-            let older = self.part.replace(self.part.unwrap_or(0).max(number));
-            let older = older.map(|other| name(fetched::PREFIX, other.min(number)));
-            older.into_iter().for_each(|older| disk.remove(older));
+            keep_newest(&mut self.part, fetched::PREFIX, number, disk);
+        } else if let Some(number) = number_in(file, reserve::PREFIX) {
+            self.number = self.number.max(number + 1);
+            keep_newest(&mut self.reserve, reserve::PREFIX, number, disk);
         } else if let Some(number) = number_in(file, archive::PREFIX) {
             self.number = self.number.max(number + 1);
             self.newest_snapshot = self.newest_snapshot.max(number);
@@ -417,6 +428,14 @@ impl Recovery {
             self.waiting.push_back(What::Promise(file).job());
         }
     }
+}
+
+/// Of the files `newest` and `found` with this prefix, keeps the higher number and removes the other.
+fn keep_newest(newest: &mut Option<u64>, prefix: &str, found: u64, disk: &mut Disk<'_>) {
+    if let Some(other) = *newest {
+        disk.remove(name(prefix, other.min(found)));
+    }
+    *newest = Some(found).max(*newest);
 }
 
 /// How much to read of a segment that an earlier configuration made longer than what was asked for.

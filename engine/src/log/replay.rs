@@ -107,6 +107,8 @@ pub(crate) struct Extent {
     pub end: Slot,
     /// A start or a failure began it, whatever room there was in the last one.
     pub early: bool,
+    /// The encoded size of its votes and values.
+    pub record_bytes: u64,
 }
 
 impl Extent {
@@ -116,6 +118,7 @@ impl Extent {
             base: Base { segment, group: 0 },
             end: Slot(0),
             early: false,
+            record_bytes: 0,
         }
     }
 
@@ -123,6 +126,7 @@ impl Extent {
     pub(crate) fn hold(&mut self, record: &Record) {
         if let Record::Vote { slot, .. } | Record::Learned { slot, .. } = record {
             self.end = self.end.max(slot.next());
+            self.record_bytes += record::encoded_len(record) as u64;
         }
     }
 }
@@ -361,6 +365,7 @@ impl Walk {
             },
             end: Slot(0),
             early: segment.header.cuts(),
+            record_bytes: 0,
         });
         let grid = segment.header.grid;
         let behind = |at| grid.from(index(at)) as usize;

@@ -7,6 +7,8 @@ use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use self::open::Open;
 use self::repair::Repair;
+use self::space::Space;
+pub(crate) use self::space::{Compaction, SpaceLevel};
 use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
@@ -20,6 +22,7 @@ use crate::log::fetched::{self, Fetched};
 use crate::log::identity::Identity;
 use crate::log::promise::{Copy, Keeper, Kept, SyncedEnd, Which, copy_name};
 use crate::log::recovery::{Found, Recovery};
+use crate::log::reserve::Reserve;
 use crate::log::scrub::Scrubber;
 use crate::log::segment::{Grid, name, sectors_of};
 use crate::log::writer::{Start, Writer};
@@ -59,6 +62,8 @@ enum Phase {
         litter: Vec<FileName>,
         /// The number of a file with parts of a snapshot.
         part: Option<u64>,
+        /// A directory sync that lets the older snapshot make room on a full disk.
+        names_sync: Option<OpId>,
         log: bool,
         promise: bool,
     },
@@ -89,6 +94,10 @@ pub(crate) enum Told {
         snapshot: Option<Snapshot>,
         records: Vec<Record>,
     },
+    /// The disk has run out of space, or has enough again.
+    Space(SpaceLevel),
+    /// Disk space is low, and a snapshot would free some.
+    Compact,
     /// The node has to stop.
     Halt(Halt),
 }
@@ -166,6 +175,7 @@ impl Store {
             Phase::Opening {
                 open,
                 part,
+                names_sync,
                 log,
                 promise,
                 recovered,
@@ -180,6 +190,10 @@ impl Store {
                     if recovered.lost.is_none() {
                         open.ruins.drain(..).for_each(|file| disk.remove(file));
                     }
+                    names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
+                }
+                if names_sync.take_if(|sync| *sync == op).is_some() && ended.is_ok() {
+                    open.keep_newest_snapshot_only(disk);
                 }
                 match open.on_disk(now, op, &ended, disk, probe)? {
                     Told::Promised(_) => *promise = true,
@@ -199,6 +213,10 @@ impl Store {
                 }
             }
             Phase::Ready(open) => {
+                if ended == Err(DiskError::NoSpace) {
+                    // The next `poll` decides whether the log or a snapshot gets the released space.
+                    open.writer.pause();
+                }
                 let told = open.on_disk(now, op, &ended, disk, probe);
                 if let Some(Told::Halt(_)) = told {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
@@ -212,11 +230,17 @@ impl Store {
 
     /// Returns news that no single completion reports. Call it after each step, until it returns `None`.
     #[inline]
-    pub(crate) fn poll(&mut self) -> Option<Told> {
-        match &mut self.phase {
-            Phase::Ready(open) => open.finish_repair(),
-            _ => None,
-        }
+    pub(crate) fn poll<P: Probe>(
+        &mut self,
+        compaction: Compaction,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> Option<Told> {
+        let Phase::Ready(open) = &mut self.phase else {
+            return None;
+        };
+        open.finish_repair()
+            .or_else(|| open.manage_space(compaction, disk, probe))
     }
 
     /// Does what was put off until now.
@@ -228,6 +252,7 @@ impl Store {
                 open.writer.on_deadline(now, disk, probe);
                 open.keeper.on_deadline(now, disk, probe);
                 open.archive.on_deadline(now, disk);
+                open.space.reserve.on_deadline(now.mono, disk);
                 open.scrub(now.mono, disk);
                 if let Some(reread) = open.repair.as_mut().and_then(Repair::reread) {
                     reread.on_deadline(now, disk);
@@ -256,7 +281,7 @@ impl Store {
             Phase::Opening { open, .. } | Phase::Ready(open) => [
                 open.writer.deadline(),
                 open.keeper.deadline(),
-                open.archive.deadline(),
+                earlier(open.archive.deadline(), open.space.reserve.deadline()),
                 earlier(
                     open.scrubber.deadline(),
                     open.repair.as_ref().and_then(Repair::deadline),
@@ -333,7 +358,9 @@ impl Store {
 
     /// Keeps parts of a snapshot that a peer sends; only once recovery is over.
     pub(crate) fn keep(&mut self, part: &Part, disk: &mut Disk<'_>) {
-        if let Phase::Ready(open) = &mut self.phase {
+        if let Phase::Ready(open) = &mut self.phase
+            && !open.space.is_low()
+        {
             open.fetched.keep(part, disk);
         }
     }
@@ -371,10 +398,12 @@ impl Store {
             archive,
             fetched,
             ruins,
+            space,
             ..
         } = open;
         let files = writer.files().chain(keeper.all_files());
         let files = files.chain(archive.files()).chain(fetched.file());
+        let files = files.chain(space.reserve.file());
         Some(files.chain(ruins.iter().copied()).collect())
     }
 
@@ -434,6 +463,7 @@ impl Store {
             lost_is_chosen,
             reread,
             part,
+            reserve,
             number,
         } = found;
         let incarnation = Incarnation(copy.incarnation.0 + 1);
@@ -497,11 +527,13 @@ impl Store {
                 scrubber: Scrubber::new(self.scrub_interval, self.scrub_bytes),
                 damaged: Vec::new(),
                 ruins,
+                space: Space::new(Reserve::open(number, reserve)),
                 repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
             },
             recovered,
             litter,
             part,
+            names_sync: None,
             log: false,
             promise: false,
         };
@@ -545,6 +577,7 @@ impl Store {
 
 mod open;
 mod repair;
+mod space;
 
 #[cfg(test)]
 mod tests {

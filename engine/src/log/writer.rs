@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use synod_port::files::{Bytes, DiskError, DiskOp, FileName, OpId};
+use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
 use self::making::{Making, Rescue};
 use crate::bugs::Bug;
@@ -86,6 +86,12 @@ pub(crate) struct Writer {
     pub(crate) crowded: bool,
     /// What is being rewritten, into this segment and later ones.
     rewritten: Option<(Rewritten, u64)>,
+    /// The space that the groups of this boot have taken.
+    logged_bytes: u64,
+    /// Disk space is low.
+    makes_small_segments: bool,
+    /// A snapshot needs the space that is left.
+    is_paused: bool,
     queue: VecDeque<Record>,
     /// The last record that left the queue.
     taken: Lsn,
@@ -139,12 +145,7 @@ pub(crate) enum Wrote {
 impl Writer {
     /// Starts a boot: prepares the segment that cuts what does not count and carries what does.
     pub(crate) fn open<P: Probe>(start: Start, disk: &mut Disk<'_>, probe: &mut P) -> Self {
-        let rescue = Rescue {
-            cut: start.cut,
-            payload: start.above,
-            last: None,
-            named: None,
-        };
+        let rescue = Rescue::new(start.cut, start.above, None);
         let mut writer = Self {
             identity: start.identity,
             sectors: start.sectors,
@@ -167,6 +168,9 @@ impl Writer {
             untold: false,
             crowded: false,
             rewritten: None,
+            logged_bytes: 0,
+            makes_small_segments: false,
+            is_paused: false,
             queue: VecDeque::new(),
             taken: Lsn(0),
             flight: None,
@@ -255,6 +259,7 @@ impl Writer {
             base: Base { segment, group },
             end: Slot(0),
             early: false,
+            record_bytes: 0,
         });
     }
 
@@ -269,7 +274,7 @@ impl Writer {
 
     /// Starts a group if there is something to write and nothing under way.
     pub(crate) fn pump<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        if self.flight.is_some() || self.rescue.is_some() {
+        if self.flight.is_some() || self.rescue.is_some() || self.is_paused {
             return;
         }
         // The last one was damaged.
@@ -340,14 +345,8 @@ impl Writer {
             Progress::Step(_) => None,
             Progress::Done => self.on_made(disk, probe),
             Progress::Failed(step) => {
-                self.keep_named(step);
+                self.keep_named(step, disk);
                 self.abandon(disk);
-                let full = *ended == Err(DiskError::NoSpace);
-                if let Some(rescue) = self.rescue.as_mut().filter(|_| full)
-                    && let Some(named) = rescue.named.take()
-                {
-                    disk.remove(named);
-                }
                 self.backoff.wait(now.mono);
                 if let Some(rescue) = &mut self.rescue
                     && probe.flip(
@@ -445,10 +444,9 @@ impl Writer {
             &self.payload,
         );
         let data: Bytes = Arc::from(self.buffer.as_slice());
-        self.active = Some(Place {
-            sector: self.behind(place.sector, &self.payload),
-            ..place
-        });
+        let sector = self.behind(place.sector, &self.payload);
+        self.logged_bytes += u64::from(sector - place.sector) * SECTOR as u64;
+        self.active = Some(Place { sector, ..place });
         self.buffer.clear();
         self.payload.clear();
         data
@@ -535,3 +533,4 @@ impl Writer {
 mod lemmas;
 mod making;
 mod scrubbed;
+mod space;

@@ -109,7 +109,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// A peer says that this value is chosen. It is recorded unless the latest record of the slot
-    /// says the same.
+    /// says the same, or disk space is low.
     pub(super) fn learn(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         if !self.is_news(slot, &value, fx) {
             return;
@@ -119,7 +119,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .vote(slot)
             .is_some_and(|cast| cast.value == value);
         let conflicting = !recorded && self.acceptor.vote(slot).is_some();
-        if !self.probe.flip(
+        if !recorded && self.is_low_on_space() {
+            self.unlogged_below = self.unlogged_below.max(slot.next());
+        } else if !self.probe.flip(
             Bug::LearnedValueOnlyInMemory,
             recorded,
             recorded || conflicting,

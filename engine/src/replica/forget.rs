@@ -68,7 +68,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Takes a snapshot, unless one is to become durable already.
-    pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
+    pub(crate) fn take_snapshot(&mut self, fx: &mut Effects) {
         // One that is durable says that nothing is lost.
         if !self.awaits_snapshot() && self.lost.is_none() {
             self.freeze(fx);
@@ -146,6 +146,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .flip(Bug::InstallOlderSnapshot, false, below < chosen);
         if below > chosen || old {
             self.install(now, &saved.snapshot, fx);
+        } else if self.logged_chosen < below && self.has_unlogged_values() {
+            self.log_installed(below, fx);
         } else if self.logged_chosen < below && self.lost.is_none() {
             // It was fetched, and values that came meanwhile do as well.
             self.log_chosen(below, fx);
@@ -196,9 +198,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.probe.flip(Bug::InstallResetsPromise, false, true) {
             self.acceptor = Acceptor::default();
         }
-        self.logged_chosen = below;
-        self.outbox.append();
-        fx.records.push(Record::Installed { slot: below });
+        self.log_installed(below, fx);
         let state = self.executor.digest();
         self.probe.fact(|| Fact::Installed { below, state });
         self.advance(now, fx);

@@ -17,6 +17,7 @@ mod forget;
 mod heartbeat;
 mod lemmas;
 mod lost;
+mod low_space;
 mod overruled;
 mod phase1;
 mod propose;
@@ -97,6 +98,10 @@ pub struct Replica<M, P> {
     lost: Option<Lost>,
     /// The committed command that halted this replica.
     unsupported: Option<Unsupported>,
+    /// While disk space is low: since when, or since when this node has led meanwhile.
+    low_space_since: Option<Mono>,
+    /// The end of the chosen values that were applied without a log record, for lack of disk space.
+    unlogged_below: Slot,
     /// From there on the candidate of the promised ballot asked for votes when it was last given time.
     asked_from: Slot,
     /// The highest ballot that was ever seen, its own included; campaigns start above it.
@@ -172,6 +177,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             frozen: None,
             lost: None,
             unsupported: None,
+            low_space_since: None,
+            unlogged_below: Slot(0),
             asked_from: Slot(0),
             seen: recovered.promised,
             led: None,
@@ -302,7 +309,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         // Followers hear it and are well, so nobody else would ever relieve it.
         let hinders = self.elector.leads().is_some() && self.hinders(now);
-        if self.probe.flip(Bug::HungDiskKeepsLeader, hinders, false) {
+        if self.probe.flip(Bug::HungDiskKeepsLeader, hinders, false)
+            || self.leads_without_space(now)
+        {
             self.resign(now, fx);
         }
         if self.elector.leads().is_some() && now >= self.heartbeat_at {

@@ -78,7 +78,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             ));
             return;
         }
-        if self.is_behind() {
+        if self.is_behind() || self.is_low_on_space() {
             return busy(from, id, fx);
         }
         let taken = self.desk.wait(Key::of(id, from), from, ballot);

@@ -152,7 +152,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an ignored one.
     fn has_room_for(&self, slot: Slot) -> bool {
-        !self.is_behind() && slot.since(self.learner.chosen_below()) <= SPAN_MAX
+        let is_near = slot.since(self.learner.chosen_below()) <= SPAN_MAX;
+        is_near && !self.is_behind() && self.has_space_for(slot)
     }
 
     /// Whether this node durably voted so, as far as it still knows: its vote may have risen since,
@@ -183,6 +184,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Logs that every slot below is chosen, and that what is in the log of each is right.
     pub(super) fn log_chosen(&mut self, chosen: Slot, fx: &mut Effects) {
+        if self.has_unlogged_values() {
+            return;
+        }
         self.logged_chosen = chosen;
         self.outbox.append();
         let heard = self.librarian.target();

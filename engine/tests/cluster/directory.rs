@@ -9,6 +9,8 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Directory {
     pub files: BTreeMap<FileName, Vec<u8>>,
+    /// The most bytes in all files together. A file takes space for its whole length.
+    pub capacity: Option<usize>,
     /// Reads fail for files whose name starts with this.
     pub unreadable: Option<&'static str>,
 }
@@ -48,6 +50,11 @@ impl Directory {
     /// The content of a file that must exist.
     pub fn file(&mut self, name: FileName) -> &mut Vec<u8> {
         self.files.get_mut(&name).expect("the file exists")
+    }
+
+    /// The bytes in all files together.
+    pub fn used(&self) -> usize {
+        self.files.values().map(Vec::len).sum()
     }
 
     /// Executes one disk operation.
@@ -98,6 +105,14 @@ impl Directory {
     }
 
     fn resize(&mut self, file: FileName, length: usize) -> Result<(), DiskError> {
+        let growth = length.saturating_sub(self.open(file)?.len());
+        if growth > 0
+            && self
+                .capacity
+                .is_some_and(|most| self.used() + growth > most)
+        {
+            return Err(DiskError::NoSpace);
+        }
         self.open(file)?.resize(length, 0);
         Ok(())
     }

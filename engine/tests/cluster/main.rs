@@ -2,6 +2,7 @@
 
 mod directory;
 mod far_accepts;
+mod full_disks;
 mod harness;
 mod released;
 mod repairs;

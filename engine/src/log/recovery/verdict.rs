@@ -102,6 +102,7 @@ impl Recovery {
             ruins,
             promises: self.promises,
             part: self.part,
+            reserve: self.reserve,
             number: self.number,
         }
     }
@@ -227,6 +228,7 @@ impl Recovery {
             lost_is_chosen: false,
             reread: None,
             part: self.part,
+            reserve: self.reserve,
             number: self.number,
         })
     }

@@ -4,6 +4,7 @@ use synod_port::files::{DiskError, FileName, OpId};
 
 use super::Told;
 use super::repair::Repair;
+use super::space::Space;
 use crate::bugs::Bug;
 use crate::contract;
 use crate::fact::Fact;
@@ -30,6 +31,7 @@ pub(super) struct Open {
     /// Files of a damaged log, and damaged snapshots, which go once a snapshot makes up for them.
     pub(super) ruins: Vec<FileName>,
     pub(super) repair: Option<Repair>,
+    pub(super) space: Space,
 }
 
 impl Open {
@@ -41,6 +43,10 @@ impl Open {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
+        self.space.reserve.on_disk(now.mono, op, ended, disk);
+        if *ended == Err(DiskError::NoSpace) {
+            self.on_no_space(disk);
+        }
         if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
             // Nothing else tells of a last segment that is gone.
             if self.writer.has_begun_another() {
@@ -68,12 +74,10 @@ impl Open {
         {
             return Some(told);
         }
-        if *ended == Err(DiskError::NoSpace) {
-            self.fetched.remove(disk);
-        }
         let Some(archived) = self.archive.on_disk(now, op, ended, disk, probe) else {
             return self.tell_of_damage();
         };
+        self.space.check_at = 0;
         self.fetched.forget_below(archived.below, disk);
         self.writer.forget(archived.base.segment, disk);
         let oldest = self.archive.oldest();

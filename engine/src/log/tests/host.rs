@@ -11,7 +11,7 @@ use crate::ids::{Ballot, ClusterId, Lsn, NodeId, Slot};
 use crate::io::{Halt, Output, Outputs};
 use crate::log::disk::{Disk, Ops};
 use crate::log::fake_disk::{Dice, FakeDisk};
-use crate::log::store::{self, Store, Told};
+use crate::log::store::{self, Compaction, Store, Told};
 use crate::probe::{Full, Probe};
 use crate::record::Record;
 use crate::recovered::Recovered;
@@ -124,13 +124,26 @@ impl<P: Probe> Host<P> {
         self.store.holds_together(&self.probe);
         self.collect(out);
         self.on_told(told);
-        let polled = self.store.poll();
-        self.on_told(polled);
+        let compaction = Compaction {
+            applied_below: self.saving,
+            is_running: self.store.saves(),
+            is_possible: false,
+        };
+        loop {
+            let mut out = Outputs::new();
+            let mut disk = Disk::new(&mut self.ops, &mut out);
+            let polled = self.store.poll(compaction, &mut disk, &mut self.probe);
+            self.collect(out);
+            if polled.is_none() {
+                return;
+            }
+            self.on_told(polled);
+        }
     }
 
     fn on_told(&mut self, told: Option<Told>) {
         match told {
-            None | Some(Told::Reread { .. }) => (),
+            None | Some(Told::Reread { .. } | Told::Space(_) | Told::Compact) => (),
             Some(Told::Ready(recovered)) => self.on_ready(recovered),
             Some(Told::Durable(Lsn(lsn))) => self.acked = self.acked.max(lsn),
             Some(Told::Promised(ballot)) => self.promised = self.promised.max(ballot),

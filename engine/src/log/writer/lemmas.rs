@@ -16,7 +16,7 @@ impl Writer {
         contract!(
             probe,
             WhatIsToBeWrittenIsSeenTo,
-            !waits || acts || self.backoff.until().is_some(),
+            !waits || acts || self.is_paused || self.backoff.until().is_some(),
             "{} records wait, and nothing is written, prepared or waited for",
             self.queue.len()
         );
@@ -36,7 +36,10 @@ impl Writer {
         let made = self.making.iter().map(|making| making.number);
         let next = self.spare.iter().map(|spare| spare.file);
         let half_made = made.clone().map(tmp_name);
-        let kept = self.rescue.iter().filter_map(|rescue| rescue.named);
+        let kept = self
+            .rescue
+            .iter()
+            .flat_map(|it| it.attempts.iter().copied());
         let next = next.chain(half_made).chain(kept);
         used.chain(made).map(log_name).chain(next)
     }

@@ -1,8 +1,9 @@
 //! Makes segments: the one that is ready when the present one is full, and after a failure the one that
 //! carries on what was under way.
 
-use synod_port::files::{Bytes, FileName};
+use synod_port::files::{Bytes, DiskOp, FileName};
 
+use super::space::SMALL_SECTORS;
 use super::{Place, Writer, Wrote};
 use crate::codec::record;
 use crate::contract;
@@ -16,6 +17,9 @@ use crate::probe::Probe;
 /// Where more segments than these, 8 MiB by default, were begun early, a snapshot is due with each: the log of a
 /// quiet cluster goes behind no other, however often its nodes start. The second one clears them away.
 const EARLY_MAX: usize = 8;
+
+/// The most segments that stay after a rename that failed and may have taken place.
+const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Clone, Debug)]
 pub(super) struct Making {
@@ -31,10 +35,25 @@ pub(super) struct Rescue {
     pub(super) payload: Bytes,
     /// The last record in it, if it is of this boot.
     pub(super) last: Option<Lsn>,
-    /// A segment that has it all, whose own sync of the directory failed. The sync that another file's name
-    /// needed may have made its name durable, so it stays until another segment has it all, or the disk is
-    /// full.
-    pub(super) named: Option<FileName>,
+    /// Segments of failed attempts that hold the payload and may have their names.
+    ///
+    /// A directory sync for another file can make such a name durable, and with it the votes. A replica never
+    /// deletes the only durable copy of a vote, so these stay until an attempt succeeds.
+    pub(super) attempts: Vec<FileName>,
+    /// One of `attempts` certainly has its name, so later ones need not stay.
+    is_named: bool,
+}
+
+impl Rescue {
+    pub(super) const fn new(cut: u64, payload: Bytes, last: Option<Lsn>) -> Self {
+        Self {
+            cut,
+            payload,
+            last,
+            attempts: Vec::new(),
+            is_named: false,
+        }
+    }
 }
 
 impl Writer {
@@ -45,12 +64,7 @@ impl Writer {
         if let Some((_, rest)) = &flight.rest {
             payload.extend(sector::payload_of(rest));
         }
-        self.rescue = Some(Rescue {
-            cut: self.synced,
-            payload: payload.into(),
-            last: Some(flight.last),
-            named: None,
-        });
+        self.rescue = Some(Rescue::new(self.synced, payload.into(), Some(flight.last)));
         self.group = flight.group;
         self.active = None;
         if let Some(spare) = self.spare.take() {
@@ -60,14 +74,23 @@ impl Writer {
         self.make(disk, probe);
     }
 
-    /// Keeps the segment whose preparation failed at this step, if only its name may not be durable and what
-    /// it holds is in no other.
-    pub(super) fn keep_named(&mut self, step: usize) {
-        if let Some(rescue) = self.rescue.as_mut().filter(|rescue| rescue.named.is_none())
-            && let Some(making) = self.making.take_if(|making| making.script.is_last(step))
-        {
-            rescue.named = Some(log_name(making.number));
+    /// Keeps the segment whose preparation failed at this step, if it may be the only named copy of the payload.
+    pub(super) fn keep_named(&mut self, step: usize, disk: &mut Disk<'_>) {
+        let (Some(rescue), Some(making)) = (&mut self.rescue, &self.making) else {
+            return;
+        };
+        if rescue.is_named || rescue.payload.is_empty() {
+            return;
         }
+        match making.script.operation(step) {
+            DiskOp::SyncDir => rescue.is_named = true,
+            DiskOp::Rename { .. } if rescue.attempts.len() < ATTEMPTS_MAX => {
+                disk.remove(tmp_name(making.number));
+            }
+            _ => return,
+        }
+        rescue.attempts.push(log_name(making.number));
+        self.making = None;
     }
 
     /// Gives up the segment that is being prepared.
@@ -93,6 +116,9 @@ impl Writer {
             "segment {} is made while another is",
             self.number
         );
+        if self.is_paused {
+            return;
+        }
         let number = self.number;
         self.number += 1;
         let (cut, payload) = self
@@ -104,6 +130,11 @@ impl Writer {
         let next = self.queue.front().map_or(0, record::encoded_len);
         // Something must fit in it, whatever comes.
         let needed = self.grid.first() + sector::sectors(payload.len().max(next)).max(1);
+        let sectors = if self.makes_small_segments {
+            self.sectors.min(SMALL_SECTORS)
+        } else {
+            self.sectors
+        };
         // A rescue voids the segments behind the last synced group, so it continues from that group's.
         let previous = match self.rescue {
             Some(_) => self.synced_end().segment,
@@ -115,7 +146,7 @@ impl Writer {
             first: self.group,
             synced: self.synced,
             cut,
-            sectors: self.sectors.max(needed.next_multiple_of(8)),
+            sectors: sectors.max(needed.next_multiple_of(8)),
             grid: self.grid,
             previous,
             provisional_since: self.provisional_since,
@@ -147,9 +178,7 @@ impl Writer {
             self.pump(disk, probe);
             return None;
         };
-        if let Some(replaced) = rescue.named {
-            disk.remove(replaced);
-        }
+        rescue.attempts.iter().for_each(|file| disk.remove(*file));
         let cut = (rescue.cut != NO_CUT).then_some(rescue.cut);
         contract!(
             probe,

@@ -30,7 +30,9 @@ impl Subject for Synod {
     }
 
     fn files(&self) -> &'static [&'static str] {
-        &["log-", "promise-", "tmp-", "snap-", "new-", "part-"]
+        &[
+            "log-", "promise-", "tmp-", "snap-", "new-", "part-", "reserve-",
+        ]
     }
 
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {

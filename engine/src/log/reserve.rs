@@ -1,0 +1,153 @@
+//! The reserve: a file of zeros that holds disk space until the node needs it to compact its log.
+//!
+//! Its content is never read. It grows in the background, and any `NoSpace` error releases it.
+
+use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
+
+use crate::log::backoff::Backoff;
+use crate::log::disk::{Disk, Ended};
+use crate::log::segment::name;
+use crate::time::Mono;
+
+pub(crate) const PREFIX: &str = "reserve-";
+
+/// The most bytes written between two syncs, so that the log's syncs never wait behind more.
+const STEP_BYTES: u64 = 1 << 20;
+
+/// The reserve file and its growth.
+#[derive(Clone, Debug)]
+pub(crate) struct Reserve {
+    /// The number of the next file. No name is used twice in a boot.
+    next_number: u64,
+    /// The file, if it exists or is being created.
+    file: Option<FileName>,
+    /// The bytes that the file is known to occupy.
+    held_bytes: u64,
+    /// The end of the last write.
+    written_bytes: u64,
+    /// The size that the file grows to.
+    target_bytes: u64,
+    /// The next operation, which is repeated until it succeeds.
+    step: Step,
+    running: Option<OpId>,
+    backoff: Backoff,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    Create,
+    /// Asks for the length of an earlier boot's file.
+    Measure,
+    /// Writes from `held_bytes` on.
+    Write,
+    Sync,
+}
+
+impl Reserve {
+    /// Takes over the file of an earlier boot, if there is one. `number` is above that of any file.
+    pub(crate) fn open(number: u64, found: Option<u64>) -> Self {
+        Self {
+            next_number: number,
+            file: found.map(|number| name(PREFIX, number)),
+            held_bytes: 0,
+            written_bytes: 0,
+            target_bytes: 0,
+            step: found.map_or(Step::Create, |_| Step::Measure),
+            running: None,
+            backoff: Backoff::default(),
+        }
+    }
+
+    pub(crate) const fn file(&self) -> Option<FileName> {
+        self.file
+    }
+
+    pub(crate) const fn held_bytes(&self) -> u64 {
+        self.held_bytes
+    }
+
+    pub(crate) const fn target_bytes(&self) -> u64 {
+        self.target_bytes
+    }
+
+    pub(crate) const fn deadline(&self) -> Option<Mono> {
+        self.backoff.until()
+    }
+
+    /// Grows the file to at least `bytes`.
+    pub(crate) fn grow(&mut self, bytes: u64, disk: &mut Disk<'_>) {
+        self.target_bytes = self.target_bytes.max(bytes);
+        self.submit(disk);
+    }
+
+    /// Removes the file, which gives its space back.
+    pub(crate) fn release(&mut self, disk: &mut Disk<'_>) {
+        if let Some(file) = self.file.take() {
+            disk.remove_after(self.running.take(), file);
+        }
+        (self.held_bytes, self.target_bytes, self.step) = (0, 0, Step::Create);
+    }
+
+    /// Takes a completion, if it is one of its own.
+    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended, disk: &mut Disk<'_>) {
+        if self.running.take_if(|running| *running == op).is_none() {
+            return;
+        }
+        match (self.step, ended) {
+            // A creation that reported an error may have taken place.
+            (Step::Create, Ok(_) | Err(DiskError::Exists)) => self.step = Step::Write,
+            (Step::Measure, Ok(DiskOk::Length(length))) => {
+                // A power loss may have left the last step as a hole.
+                self.held_bytes = length.saturating_sub(STEP_BYTES);
+                self.step = Step::Write;
+            }
+            (Step::Write, Ok(_)) => self.step = Step::Sync,
+            (Step::Sync, Ok(_)) => {
+                (self.held_bytes, self.step) = (self.written_bytes, Step::Write);
+                self.backoff.reset();
+            }
+            (_, Err(DiskError::NotFound)) => {
+                (self.file, self.held_bytes, self.step) = (None, 0, Step::Create);
+                self.backoff.wait(now);
+            }
+            (Step::Sync, Err(_)) => {
+                self.step = Step::Write;
+                self.backoff.wait(now);
+            }
+            _ => self.backoff.wait(now),
+        }
+        self.submit(disk);
+    }
+
+    /// Repeats a failed operation when its wait is over.
+    pub(crate) fn on_deadline(&mut self, now: Mono, disk: &mut Disk<'_>) {
+        if self.backoff.over(now) {
+            self.submit(disk);
+        }
+    }
+
+    fn submit(&mut self, disk: &mut Disk<'_>) {
+        let is_busy = self.running.is_some() || self.backoff.until().is_some();
+        if is_busy || self.held_bytes >= self.target_bytes {
+            return;
+        }
+        let file = *self.file.get_or_insert_with(|| {
+            self.next_number += 1;
+            name(PREFIX, self.next_number - 1)
+        });
+        self.running = Some(disk.submit(match self.step {
+            Step::Create => DiskOp::Create(file),
+            Step::Measure => DiskOp::Length(file),
+            Step::Write => {
+                let length = (self.target_bytes - self.held_bytes).min(STEP_BYTES);
+                self.written_bytes = self.held_bytes + length;
+                DiskOp::Write {
+                    file,
+                    offset: self.held_bytes,
+                    data: std::iter::repeat_n(0, length as usize).collect(),
+                }
+            }
+            Step::Sync => DiskOp::Sync(file),
+        }));
+    }
+}

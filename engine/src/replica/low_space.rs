@@ -1,0 +1,71 @@
+//! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
+//!
+//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores accepts for new
+//! slots. It still catches up, but in memory only: a snapshot then makes those slots durable.
+
+use super::{DISK_PATIENCE, Replica};
+use crate::effects::Effects;
+use crate::ids::Slot;
+use crate::log::store::{Compaction, SpaceLevel};
+use crate::probe::Probe;
+use crate::record::Record;
+use crate::state_machine::StateMachine;
+use crate::time::Mono;
+
+impl<M: StateMachine, P: Probe> Replica<M, P> {
+    /// The state that decides which files can go.
+    #[inline]
+    pub(crate) const fn compaction(&self) -> Compaction {
+        Compaction {
+            applied_below: self.executor.applied_below(),
+            is_running: self.awaits_snapshot(),
+            is_possible: self.lost.is_none(),
+        }
+    }
+
+    /// Whether the replica takes no new commands for lack of disk space.
+    pub(crate) const fn is_low_on_space(&self) -> bool {
+        self.low_space_since.is_some()
+    }
+
+    /// The disk has run out of space, or has enough again.
+    pub(crate) fn on_space(&mut self, now: Mono, level: SpaceLevel, fx: &mut Effects) {
+        self.low_space_since = (level == SpaceLevel::Low).then_some(now);
+        self.clean_when_due(fx);
+        if level == SpaceLevel::Enough && self.has_unlogged_values() {
+            self.on_damage(self.unlogged_below, fx);
+        }
+    }
+
+    /// Whether an accept for `slot` may use scarce space. An accept below the highest one does, since the log
+    /// cannot be compacted before those slots are chosen.
+    pub(super) fn has_space_for(&self, slot: Slot) -> bool {
+        !self.is_low_on_space() || slot < self.acceptor.end()
+    }
+
+    /// Whether this leader has been short of space for so long that another node should try.
+    pub(super) fn leads_without_space(&mut self, now: Mono) -> bool {
+        let patience = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
+        let Some(since) = &mut self.low_space_since else {
+            return false;
+        };
+        // Each leadership gets the full time, so that reads go on when every disk is full.
+        if self.elector.leads().is_none() || self.config.nodes == 1 {
+            *since = now;
+        }
+        (now - *since).0 > patience
+    }
+
+    /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until a snapshot
+    /// covers it, the log must not claim a higher commit index.
+    pub(super) fn has_unlogged_values(&self) -> bool {
+        self.unlogged_below > self.logged_chosen
+    }
+
+    /// Logs that only a snapshot holds the chosen values below `below`.
+    pub(super) fn log_installed(&mut self, below: Slot, fx: &mut Effects) {
+        self.logged_chosen = below;
+        self.outbox.append();
+        fx.records.push(Record::Installed { slot: below });
+    }
+}
