@@ -21,14 +21,6 @@ impl Value {
         Self(Arc::from([]))
     }
 
-    /// A valid batch that holds `operation` for a session that does not exist.
-    #[cfg(test)]
-    pub(crate) fn with_operation(operation: &[u8]) -> Self {
-        let mut batch = crate::codec::command::BatchBuilder::new();
-        batch.push_apply(SessionId(0), Sequence(0), Sequence(0), operation);
-        batch.finish()
-    }
-
     /// Whether this is the no-op.
     #[must_use]
     pub fn is_noop(&self) -> bool {

@@ -344,7 +344,12 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 replica.on_reread(now.mono, snapshot, records, fx);
             }
             (Some(Told::Space(level)), Some(replica)) => replica.on_space(now.mono, level, fx),
-            (Some(Told::Compact), Some(replica)) => replica.take_snapshot(fx),
+            (Some(Told::Compact), Some(replica)) => replica.on_compact(fx),
+            (Some(Told::MeasureOpenSlots), Some(replica)) => {
+                if let Some(store) = &mut self.store {
+                    store.on_open_bytes(replica.open_bytes());
+                }
+            }
             (Some(_), None) => {
                 unreachable!(
                     "the files tell of durability only after they told that they are ready"

@@ -117,7 +117,7 @@ fn what_stops_the_bugs_of_others_is_there() {
 #[test]
 fn what_holds_the_engine_to_its_word_is_there() {
     let text = std::fs::read_to_string(root().join("engine/README.md")).expect("it can be read");
-    let features = text.split("## Bounds").next().unwrap_or_default();
+    let features = text.split("\n## ").next().unwrap_or_default();
     let contracts = sources(&root().join("engine/src"));
     let cards = synod_sim::subject::bug_card::bugs("synod");
     let mut counts = [0; 3];

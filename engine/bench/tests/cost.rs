@@ -63,8 +63,8 @@ fn bytes_and_many_at_once() {
     let expected = Cost {
         messages: 295,
         bytes: 277_289,
-        syncs: 11,
-        allocations: 5_015,
+        syncs: 12,
+        allocations: 5_017,
     };
     costs(bytes::run, Workload::many(20_000), expected);
 }

@@ -134,6 +134,16 @@ fn command<'a>(from: &mut Reader<'a>) -> Result<Command<'a>, Malformed> {
 }
 
 #[cfg(test)]
+impl Value {
+    /// A valid batch that holds `operation` for a session that does not exist.
+    pub(crate) fn with_operation(operation: &[u8]) -> Self {
+        let mut batch = BatchBuilder::new();
+        batch.push_apply(SessionId(0), Sequence(0), Sequence(0), operation);
+        batch.finish()
+    }
+}
+
+#[cfg(test)]
 mod tests {
     use super::*;
     use crate::ids::NodeId;

@@ -346,6 +346,12 @@ impl Archive {
         newest.map_or_else(Default::default, |kept| (kept.bytes, kept.base))
     }
 
+    /// Cancels a snapshot that reaches beyond `slot` and waits for a retry. Returns whether there was one.
+    pub(crate) fn cancel_failed_above(&mut self, slot: Slot) -> bool {
+        let is_it = |work: &mut Work| work.script.is_none() && work.filed.snapshot.below > slot;
+        self.work.take_if(is_it).is_some()
+    }
+
     /// Removes all snapshots but the newest, and returns where the log continues behind that one.
     pub(crate) fn keep_newest_only(&mut self, disk: &mut Disk<'_>) -> Option<Base> {
         let older = self.kept.len().checked_sub(1)?;

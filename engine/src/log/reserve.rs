@@ -4,6 +4,7 @@
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
+use crate::config::SECTOR;
 use crate::log::backoff::Backoff;
 use crate::log::disk::{Disk, Ended};
 use crate::log::segment::name;
@@ -76,7 +77,7 @@ impl Reserve {
 
     /// Grows the file to at least `bytes`.
     pub(crate) fn grow(&mut self, bytes: u64, disk: &mut Disk<'_>) {
-        self.target_bytes = self.target_bytes.max(bytes);
+        self.target_bytes = self.target_bytes.max(bytes.next_multiple_of(SECTOR as u64));
         self.submit(disk);
     }
 

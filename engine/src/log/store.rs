@@ -7,8 +7,8 @@ use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use self::open::Open;
 use self::repair::Repair;
-use self::space::Space;
-pub(crate) use self::space::{Compaction, SpaceLevel};
+use self::space_state::Space;
+pub(crate) use self::space_state::{Compaction, SpaceLevel};
 use crate::bugs::Bug;
 use crate::config::Config;
 use crate::contract;
@@ -24,7 +24,7 @@ use crate::log::promise::{Copy, Keeper, Kept, SyncedEnd, Which, copy_name};
 use crate::log::recovery::{Found, Recovery};
 use crate::log::reserve::Reserve;
 use crate::log::scrub::Scrubber;
-use crate::log::segment::{Grid, name, sectors_of};
+use crate::log::segment::{Grid, name, number_in, sectors_of};
 use crate::log::writer::{Start, Writer};
 use crate::probe::Probe;
 use crate::record::Record;
@@ -84,7 +84,7 @@ pub(crate) enum Told {
     Saved(Slot),
     /// A file is damaged, and a new snapshot of all slots below this one makes up for it.
     Damaged(Slot),
-    /// The log is in many segments that starts and failures began: a snapshot is due, whatever was applied.
+    /// Much of the log is waste: the open slots are to be rewritten, and a snapshot taken.
     Crowded,
     /// A peer was sending this snapshot when the node stopped, and these are its first bytes.
     Begun(Name, Vec<u8>),
@@ -96,8 +96,10 @@ pub(crate) enum Told {
     },
     /// The disk has run out of space, or has enough again.
     Space(SpaceLevel),
-    /// Disk space is low, and a snapshot would free some.
+    /// Disk space is low, and a local snapshot would free some. No other snapshot is being written any more.
     Compact,
+    /// Disk space is low. The replica answers with [`Store::on_open_bytes`].
+    MeasureOpenSlots,
     /// The node has to stop.
     Halt(Halt),
 }
@@ -178,22 +180,25 @@ impl Store {
                 names_sync,
                 log,
                 promise,
-                recovered,
+                litter,
                 ..
             } => {
-                // What has come of a snapshot gives way here as well, though nobody has read it yet. So do snapshots
-                // that are damaged.
                 if ended == Err(DiskError::NoSpace) {
                     if let Some(part) = part.take() {
                         disk.remove(name(fetched::PREFIX, part));
-                    }
-                    if recovered.lost.is_none() {
-                        open.ruins.drain(..).for_each(|file| disk.remove(file));
                     }
                     names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
                 }
                 if names_sync.take_if(|sync| *sync == op).is_some() && ended.is_ok() {
                     open.keep_newest_snapshot_only(disk);
+                    // Later segments may void groups until the new segment does.
+                    let first = open.archive.newest().1.segment;
+                    let is_unused = |file: &mut FileName| {
+                        number_in(*file, "log-").is_none_or(|segment| segment < first)
+                    };
+                    litter
+                        .extract_if(.., is_unused)
+                        .for_each(|file| disk.remove(file));
                 }
                 match open.on_disk(now, op, &ended, disk, probe)? {
                     Told::Promised(_) => *promise = true,
@@ -222,7 +227,7 @@ impl Store {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
                     self.unsupported = reread.and_then(|reread| reread.unsupported());
                 }
-                told.or_else(|| std::mem::take(&mut open.writer.crowded).then_some(Told::Crowded))
+                told
             }
             Phase::Stopped => None,
         }
@@ -241,6 +246,13 @@ impl Store {
         };
         open.finish_repair()
             .or_else(|| open.manage_space(compaction, disk, probe))
+    }
+
+    /// Takes the size of the replica's open slots, in answer to [`Told::MeasureOpenSlots`].
+    pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
+        if let Phase::Ready(open) = &mut self.phase {
+            open.plan_rewrite(bytes);
+        }
     }
 
     /// Does what was put off until now.
@@ -496,6 +508,8 @@ impl Store {
             synced: log.synced,
             cut: log.cut,
             above,
+            // The last boot may have released the reserve, and a full-size segment would take that room.
+            begins_small: log.extents.len() > 1,
             extents: log.extents,
             is_provisional: lost.is_some(),
         };
@@ -562,7 +576,7 @@ impl Store {
         if recovered.lost.is_none() {
             open.damaged.clone_from(&open.ruins);
         }
-        if !open.damaged.is_empty() || open.writer.crowded {
+        if !open.damaged.is_empty() {
             // What a snapshot is wanted for is told as an operation ends, and there may be no other for long.
             disk.submit(DiskOp::SyncDir);
         }
@@ -578,6 +592,7 @@ impl Store {
 mod open;
 mod repair;
 mod space;
+mod space_state;
 
 #[cfg(test)]
 mod tests {

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use synod_port::files::{Bytes, DiskOp, FileName, OpId};
 
 use self::making::{Making, Rescue};
+use self::space::SegmentSize;
 use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
@@ -50,6 +51,8 @@ pub(crate) struct Start {
     pub extents: Vec<Extent>,
     /// The log is the new one of a repair, and counts only once a snapshot names it.
     pub is_provisional: bool,
+    /// The first segment is small, and later ones grow to `sectors`.
+    pub begins_small: bool,
 }
 
 /// Appends to the log.
@@ -88,8 +91,7 @@ pub(crate) struct Writer {
     rewritten: Option<(Rewritten, u64)>,
     /// The space that the groups of this boot have taken.
     logged_bytes: u64,
-    /// Disk space is low.
-    makes_small_segments: bool,
+    segment_size: SegmentSize,
     /// A snapshot needs the space that is left.
     is_paused: bool,
     queue: VecDeque<Record>,
@@ -169,7 +171,7 @@ impl Writer {
             crowded: false,
             rewritten: None,
             logged_bytes: 0,
-            makes_small_segments: false,
+            segment_size: SegmentSize::UpTo(start.sectors),
             is_paused: false,
             queue: VecDeque::new(),
             taken: Lsn(0),
@@ -177,6 +179,9 @@ impl Writer {
             payload: Vec::new(),
             buffer: Vec::new(),
         };
+        if start.begins_small {
+            writer.let_segments_grow();
+        }
         writer.make(disk, probe);
         writer
     }
@@ -317,10 +322,7 @@ impl Writer {
             rest,
         });
         self.group += 1;
-        if self
-            .active
-            .is_some_and(|active| active.sector > self.sectors / 2)
-        {
+        if self.active.is_some_and(|active| self.wants_spare(active)) {
             self.prepare_spare(disk, probe);
         }
     }

@@ -68,7 +68,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     /// Takes a snapshot, unless one is to become durable already.
-    pub(crate) fn take_snapshot(&mut self, fx: &mut Effects) {
+    pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
         // One that is durable says that nothing is lost.
         if !self.awaits_snapshot() && self.lost.is_none() {
             self.freeze(fx);
@@ -105,8 +105,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "whoever goes on from the snapshot below {} is not where this replica was",
             snapshot.below
         );
-        if self.lost.is_none() {
-            self.log_chosen(self.executor.applied_below(), fx);
+        let applied = self.executor.applied_below();
+        // On a full disk a needless record could begin a segment, and so make another snapshot due.
+        let is_needless = self.is_low_on_space() && self.logged_chosen >= applied;
+        if self.lost.is_none() && !is_needless {
+            self.log_chosen(applied, fx);
         }
         self.save(snapshot.clone(), fx);
     }
@@ -276,7 +279,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     ) {
         let chosen = self.learner.chosen_below();
         // The one that ends a repair is the newest when it does.
-        let later = |awaited: Slot| self.lost.is_some() || awaited > chosen;
+        // On a full disk, the local one makes room for the peer's.
+        let later =
+            |awaited: Slot| self.lost.is_some() || self.is_low_on_space() || awaited > chosen;
         if below <= chosen || self.awaited().is_some_and(later) {
             return;
         }

@@ -12,6 +12,9 @@ use crate::record::Record;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
+/// The length, kind, slot and ballot of an accept in the log.
+const RECORD_HEADER_BYTES: u64 = 22;
+
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// The state that decides which files can go.
     #[inline]
@@ -31,10 +34,25 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// The disk has run out of space, or has enough again.
     pub(crate) fn on_space(&mut self, now: Mono, level: SpaceLevel, fx: &mut Effects) {
         self.low_space_since = (level == SpaceLevel::Low).then_some(now);
-        self.clean_when_due(fx);
         if level == SpaceLevel::Enough && self.has_unlogged_values() {
             self.on_damage(self.unlogged_below, fx);
         }
+    }
+
+    /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again afterwards.
+    pub(crate) fn on_compact(&mut self, fx: &mut Effects) {
+        self.snapshots.saving = None;
+        self.take_snapshot(fx);
+    }
+
+    /// The bytes that [`clean`](Self::clean) would write.
+    pub(crate) fn open_bytes(&self) -> u64 {
+        let accepted = self.acceptor.votes_from(Slot(0)).map(|(_, it)| &it.value);
+        let learned = self.learner.all_ahead().map(|(_, value)| value);
+        let values = accepted.chain(learned);
+        values
+            .map(|value| RECORD_HEADER_BYTES + value.0.len() as u64)
+            .sum()
     }
 
     /// Whether an accept for `slot` may use scarce space. An accept below the highest one does, since the log

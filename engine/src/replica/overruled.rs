@@ -45,11 +45,6 @@ impl Overruled {
         self.bytes > SEGMENTS_MAX * u64::from(segment_bytes) + self.rewritten
     }
 
-    /// Whether more is overruled than this many bytes.
-    pub(super) const fn exceeds(&self, bytes: u64) -> bool {
-        self.bytes > bytes
-    }
-
     /// A snapshot is due for what was applied: the log goes behind it anyway.
     pub(super) const fn forget(&mut self) {
         self.bytes = 0;

@@ -59,12 +59,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn clean_when_due(&mut self, fx: &mut Effects) {
         let overruled = &mut self.overruled;
         overruled.on_durable(self.config.block_bytes);
-        let open_bytes = || {
-            let votes = self.acceptor.votes_from(Slot(0));
-            votes.map(|(_, cast)| cast.value.0.len() as u64).sum()
-        };
-        let is_due = overruled.is_too_much(self.config.segment_bytes)
-            || (self.low_space_since.is_some() && overruled.exceeds(open_bytes()));
+        // On a full disk the store decides, once it knows that the copy fits.
+        let is_due =
+            overruled.is_too_much(self.config.segment_bytes) && self.low_space_since.is_none();
         let outbox = &self.outbox;
         if overruled
             .last

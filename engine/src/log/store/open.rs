@@ -4,7 +4,7 @@ use synod_port::files::{DiskError, FileName, OpId};
 
 use super::Told;
 use super::repair::Repair;
-use super::space::Space;
+use super::space_state::Space;
 use crate::bugs::Bug;
 use crate::contract;
 use crate::fact::Fact;
@@ -43,6 +43,10 @@ impl Open {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
+        // `on_no_space` removes these two files, and would wait forever for an operation that has just ended.
+        if let Some((of, bytes)) = self.fetched.on_disk(op, ended, disk) {
+            return Some(Told::Begun(of, bytes));
+        }
         self.space.reserve.on_disk(now.mono, op, ended, disk);
         if *ended == Err(DiskError::NoSpace) {
             self.on_no_space(disk);
@@ -50,6 +54,7 @@ impl Open {
         if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
             // Nothing else tells of a last segment that is gone.
             if self.writer.has_begun_another() {
+                self.space.check_at = 0;
                 self.keeper.note(self.synced_end(), disk, probe);
             }
             return Some(match wrote {
@@ -65,9 +70,6 @@ impl Open {
         }
         if let Some(cold) = self.scrubber.on_disk(now.mono, op, ended) {
             return self.replace(cold, disk, probe);
-        }
-        if let Some((of, bytes)) = self.fetched.on_disk(op, ended, disk) {
-            return Some(Told::Begun(of, bytes));
         }
         if let Some(repair) = &mut self.repair
             && let Some(told) = repair.on_disk(now, op, ended, disk, probe)

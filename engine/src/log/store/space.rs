@@ -6,76 +6,43 @@
 //! 1. The replica takes no new commands ([`Told::Space`]).
 //! 2. The reserve, a partly fetched snapshot, the older snapshot and the log before the newest one are removed.
 //! 3. A snapshot is taken whenever it would free a segment. The log waits while a snapshot is written.
-//! 4. New segments are small.
+//! 4. If that is not enough, the open accepts are copied to an empty segment, so that a snapshot frees all others.
+//! 5. New segments are small. Afterwards they double in size up to the configured one.
+
+use std::ops::ControlFlow;
 
 use super::Told;
 use super::open::Open;
+use super::space_state::{Compaction, FullCompaction, SpaceLevel};
 use crate::ids::Slot;
+use crate::log::archive::Base;
 use crate::log::disk::Disk;
-use crate::log::reserve::Reserve;
 use crate::probe::Probe;
 
 /// A node whose newest snapshot and the log behind it take less keeps no reserve.
 const SMALL_BYTES: u64 = 32 << 10;
 
-/// Room for a boot (a small segment and a new pair of promise copies) and for the sessions of a snapshot.
+/// Room for a few boots and elections, in blocks. Each sync of the log takes at least one block.
+const SLACK_BLOCKS: u64 = 16;
+
+/// Room for new promise copies, a small segment and the sessions of a snapshot.
 const SLACK_BYTES: u64 = 16 << 10;
-
-/// Whether the disk has room for new commands.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum SpaceLevel {
-    Enough,
-    Low,
-}
-
-/// The replica's state, as far as it decides which files can go.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Compaction {
-    /// The first slot that is not applied.
-    pub applied_below: Slot,
-    /// A snapshot is being serialised or written.
-    pub is_running: bool,
-    /// The replica can take a snapshot on request, which it cannot during a repair.
-    pub is_possible: bool,
-}
-
-/// The state of a node's disk space.
-#[derive(Clone, Debug)]
-pub(super) struct Space {
-    pub(super) reserve: Reserve,
-    level: SpaceLevel,
-    /// The level that the replica knows of.
-    reported: SpaceLevel,
-    /// The reserve is large enough until the log has grown to this many bytes in this boot.
-    pub(super) check_at: u64,
-    /// An operation has failed for lack of space since the last attempt to fill the reserve began.
-    is_refused: bool,
-}
-
-impl Space {
-    pub(super) const fn new(reserve: Reserve) -> Self {
-        Self {
-            reserve,
-            level: SpaceLevel::Enough,
-            reported: SpaceLevel::Enough,
-            check_at: 0,
-            is_refused: false,
-        }
-    }
-
-    pub(super) fn is_low(&self) -> bool {
-        self.level == SpaceLevel::Low
-    }
-}
 
 impl Open {
     /// An operation has failed for lack of space. Frees the files that nothing depends on.
     pub(super) fn on_no_space(&mut self, disk: &mut Disk<'_>) {
-        self.space.is_refused = self.space.is_low();
+        self.space.full_compaction = match self.space.full_compaction {
+            FullCompaction::NotNeeded if self.space.is_low() => FullCompaction::Due,
+            FullCompaction::Reserving { .. } => FullCompaction::Due,
+            state => state,
+        };
         self.space.level = SpaceLevel::Low;
         self.space.reserve.release(disk);
         self.fetched.remove(disk);
-        self.writer.use_small_segments(true);
+        self.writer.shrink_segments(disk);
+        if self.repair.is_none() {
+            self.ruins.drain(..).for_each(|file| disk.remove(file));
+        }
     }
 
     /// Removes the older snapshot and the log that only it needs. The newest one's name must be durable.
@@ -99,7 +66,11 @@ impl Open {
         if self.writer.logged_bytes() >= self.space.check_at {
             self.top_up_reserve(compaction.applied_below, disk);
         }
-        None
+        // Cleaning makes the log larger at first, so it waits for a full reserve.
+        let reserve = &self.space.reserve;
+        let is_due = self.writer.crowded && reserve.held_bytes() >= reserve.target_bytes();
+        self.writer.crowded &= !is_due;
+        is_due.then_some(Told::Crowded)
     }
 
     /// The bytes that the reserve must hold.
@@ -109,12 +80,17 @@ impl Open {
     /// keeps half of its disk for that.
     fn needed_bytes(&self, applied_below: Slot) -> u64 {
         let (snapshot, base) = self.archive.newest();
-        snapshot + self.writer.usage(base, applied_below).to_reserve + SLACK_BYTES
+        snapshot + self.writer.usage(base, applied_below).to_reserve + self.slack_bytes()
+    }
+
+    fn slack_bytes(&self) -> u64 {
+        SLACK_BYTES + SLACK_BLOCKS * self.writer.block_bytes()
     }
 
     fn top_up_reserve(&mut self, applied_below: Slot, disk: &mut Disk<'_>) {
         let (snapshot, base) = self.archive.newest();
-        let used = snapshot + self.writer.usage(base, applied_below).on_disk;
+        let written = self.writer.usage(base, applied_below).on_disk;
+        let used = snapshot + written.max(self.writer.closed_segment_bytes());
         let headroom = if used < SMALL_BYTES {
             SMALL_BYTES - used
         } else {
@@ -139,31 +115,93 @@ impl Open {
             return Some(Told::Space(SpaceLevel::Low));
         }
         self.keep_newest_snapshot_only(disk);
+        let applied_below = compaction.applied_below;
+        let can_free = compaction.is_possible && self.writer.frees_a_segment(applied_below);
+        // A peer's snapshot that does not fit gives way to a local one, which makes room for it.
+        if can_free && self.archive.cancel_failed_above(applied_below) {
+            return Some(Told::Compact);
+        }
         if compaction.is_running {
             self.writer.pause();
             self.space.reserve.release(disk);
             return None;
         }
-        let applied_below = compaction.applied_below;
-        if compaction.is_possible && self.writer.frees_a_segment(applied_below) {
+        if can_free {
             return Some(Told::Compact);
         }
         self.writer.resume(disk, probe);
         if !self.writer.is_idle() || !self.keeper.is_idle() {
             return None;
         }
-        // A snapshot never frees the last segment, so the log has to move on first.
-        if std::mem::take(&mut self.space.is_refused) && compaction.is_possible {
-            self.writer.leave_if_applied(applied_below, disk, probe);
+        if compaction.is_possible
+            && let ControlFlow::Break(request) = self.compact_fully(applied_below, disk, probe)
+        {
+            return request;
         }
         let needed = self.needed_bytes(applied_below);
         if self.space.reserve.held_bytes() < needed {
             self.space.reserve.grow(needed, disk);
             return None;
         }
-        self.writer.use_small_segments(false);
+        self.writer.let_segments_grow();
+        self.space.full_compaction = FullCompaction::NotNeeded;
         (self.space.level, self.space.reported) = (SpaceLevel::Enough, SpaceLevel::Enough);
         self.space.check_at = 0;
         Some(Told::Space(SpaceLevel::Enough))
+    }
+
+    /// Advances a full compaction while the log is idle. Breaks until the compaction is over.
+    fn compact_fully<P: Probe>(
+        &mut self,
+        applied_below: Slot,
+        disk: &mut Disk<'_>,
+        probe: &mut P,
+    ) -> ControlFlow<Option<Told>> {
+        let done = FullCompaction::Done {
+            logged_bytes: self.writer.logged_bytes(),
+            applied_below,
+        };
+        let space = &mut self.space;
+        match space.full_compaction {
+            FullCompaction::NotNeeded => return ControlFlow::Continue(()),
+            FullCompaction::Done { .. } if space.full_compaction == done => {
+                return ControlFlow::Continue(());
+            }
+            FullCompaction::Due | FullCompaction::Done { .. } => {
+                space.reserve.release(disk);
+                self.writer.rotate(disk, probe);
+                space.full_compaction = FullCompaction::Rotating;
+            }
+            FullCompaction::Rotating => {}
+            FullCompaction::Reserving { bytes } if space.reserve.held_bytes() < bytes => {
+                space.reserve.grow(bytes, disk);
+                return ControlFlow::Break(None);
+            }
+            FullCompaction::Reserving { .. } => {
+                space.reserve.release(disk);
+                space.full_compaction = FullCompaction::Ending;
+                return ControlFlow::Break(Some(Told::Crowded));
+            }
+            FullCompaction::Ending => {
+                space.full_compaction = done;
+                return ControlFlow::Continue(());
+            }
+        }
+        ControlFlow::Break((!self.writer.is_rotating()).then_some(Told::MeasureOpenSlots))
+    }
+
+    /// Decides whether to copy open slots of this size. A large copy frees little, and after a crash it
+    /// takes the room that a lagging replica needs for a peer's snapshot.
+    pub(super) fn plan_rewrite(&mut self, open_bytes: u64) {
+        let log_bytes = self.writer.usage(Base::default(), Slot(0)).on_disk;
+        // Headers and padding take up to two thirds of a small segment.
+        let copy_bytes = 3 * open_bytes;
+        let is_useful = (1..=self.slack_bytes().max(log_bytes / 2)).contains(&copy_bytes);
+        self.space.full_compaction = if is_useful {
+            let bytes = copy_bytes + self.archive.newest().0 + self.slack_bytes() / 4;
+            FullCompaction::Reserving { bytes }
+        } else {
+            FullCompaction::Ending
+        };
     }
 }

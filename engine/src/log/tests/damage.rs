@@ -46,7 +46,9 @@ fn some_life() -> Vec<Step> {
 #[test]
 fn a_flipped_bit_in_any_byte_of_any_file_is_met_with_a_halt_or_the_whole_content() {
     let (disk, whole) = lived(1, &some_life());
-    let files = disk.image();
+    let mut files = disk.image();
+    // Nothing reads the reserve.
+    files.retain(|(name, _)| !name.as_str().starts_with("reserve-"));
     assert!(files.len() >= 6, "{files:?}");
     let mut halts = 0;
     for file in 0..files.len() {

@@ -3,7 +3,6 @@
 
 use synod_port::files::{Bytes, DiskOp, FileName};
 
-use super::space::SMALL_SECTORS;
 use super::{Place, Writer, Wrote};
 use crate::codec::record;
 use crate::contract;
@@ -121,6 +120,7 @@ impl Writer {
         }
         let number = self.number;
         self.number += 1;
+        let sectors = self.next_sectors();
         let (cut, payload) = self
             .rescue
             .as_ref()
@@ -130,11 +130,6 @@ impl Writer {
         let next = self.queue.front().map_or(0, record::encoded_len);
         // Something must fit in it, whatever comes.
         let needed = self.grid.first() + sector::sectors(payload.len().max(next)).max(1);
-        let sectors = if self.makes_small_segments {
-            self.sectors.min(SMALL_SECTORS)
-        } else {
-            self.sectors
-        };
         // A rescue voids the segments behind the last synced group, so it continues from that group's.
         let previous = match self.rescue {
             Some(_) => self.synced_end().segment,
@@ -235,6 +230,7 @@ pub(super) mod tests {
             above: [].into(),
             extents: Vec::new(),
             is_provisional: false,
+            begins_small: false,
         }
     }
 

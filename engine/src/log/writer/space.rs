@@ -1,6 +1,6 @@
 //! The writer's part in space management: how much the log takes, and how it gives way on a full disk.
 
-use super::Writer;
+use super::{Place, Writer};
 use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::log::archive::Base;
@@ -8,13 +8,19 @@ use crate::log::disk::Disk;
 use crate::log::sector::PAYLOAD;
 use crate::probe::Probe;
 
-/// The size of a segment that is made while disk space is low, 8 KiB, unless a record needs more.
-pub(super) const SMALL_SECTORS: u32 = 16;
+/// The size of the segments to be made. On some hosts a segment takes all its space at once.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum SegmentSize {
+    /// Disk space is low: 8 KiB or four blocks, unless a record needs more.
+    Small,
+    /// At most this many sectors. The limit doubles with each segment.
+    UpTo(u32),
+}
 
 /// The size of the log from some segment on, in bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Usage {
-    /// An upper bound of the space that its groups take.
+    /// An upper bound of the space that its headers and groups take.
     pub on_disk: u64,
     /// The same for segments that a snapshot cannot free yet, and only the records of the others.
     pub to_reserve: u64,
@@ -26,15 +32,26 @@ impl Writer {
         self.logged_bytes
     }
 
+    pub(crate) fn block_bytes(&self) -> u64 {
+        u64::from(self.grid.first()) * SECTOR as u64
+    }
+
+    /// The space that all segments but the last take on a host that preallocates them.
+    pub(crate) fn closed_segment_bytes(&self) -> u64 {
+        (self.extents.len().saturating_sub(1) * SECTOR) as u64 * u64::from(self.sectors)
+    }
+
     /// The size of the log from `base` on, for a replica that has applied the slots below `applied_below`.
     pub(crate) fn usage(&self, base: Base, applied_below: Slot) -> Usage {
-        let block_bytes = u64::from(self.grid.first()) * SECTOR as u64;
+        let block_bytes = self.block_bytes();
         let ends = self.extents.iter().skip(1).map(|next| next.base.group);
         let extents = self.extents.iter().zip(ends.chain([self.group]));
         let (mut usage, mut is_pinned) = (Usage::default(), false);
         for (extent, end) in extents.filter(|(extent, _)| extent.base.segment >= base.segment) {
             let records = extent.record_bytes * SECTOR as u64 / PAYLOAD as u64;
-            let padded = records + end.saturating_sub(extent.base.group) * block_bytes;
+            // The header takes a block, and each group is padded to one.
+            let blocks = 1 + end.saturating_sub(extent.base.group);
+            let padded = records + blocks * block_bytes;
             is_pinned |= extent.end > applied_below;
             usage.on_disk += padded;
             usage.to_reserve += if is_pinned { padded } else { records };
@@ -47,23 +64,50 @@ impl Writer {
         matches!(self.extents[..], [first, _, ..] if first.end <= applied_below)
     }
 
-    /// Continues in a new segment if the present one has groups and all their slots are applied.
-    pub(crate) fn leave_if_applied<P: Probe>(
-        &mut self,
-        applied_below: Slot,
-        disk: &mut Disk<'_>,
-        probe: &mut P,
-    ) {
-        let last = self.extents.last();
-        let is_done = last.is_some_and(|it| it.base.group < self.group && it.end <= applied_below);
-        if let Some(active) = self.active.filter(|_| is_done) {
+    /// Continues in a new segment, unless the present one is small and empty.
+    pub(crate) fn rotate<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
+        if let Some(active) = self.active
+            && (active.sector > self.grid.first() || active.end > self.small_sectors())
+        {
             self.leave(active.file, disk, probe);
         }
     }
 
-    /// Sets whether new segments have [`SMALL_SECTORS`]. On some hosts a segment takes all its space at once.
-    pub(crate) const fn use_small_segments(&mut self, is_small: bool) {
-        self.makes_small_segments = is_small;
+    /// Whether the log waits for a new segment.
+    pub(crate) const fn is_rotating(&self) -> bool {
+        self.active.is_none()
+    }
+
+    /// Makes new segments small, and removes a large one that was prepared ahead.
+    pub(crate) fn shrink_segments(&mut self, disk: &mut Disk<'_>) {
+        self.segment_size = SegmentSize::Small;
+        let small = self.small_sectors();
+        if let Some(spare) = self.spare.take_if(|spare| spare.end > small) {
+            disk.remove(spare.file);
+        }
+    }
+
+    /// Lets new segments grow back to the configured size, which may be more than the disk holds.
+    pub(crate) fn let_segments_grow(&mut self) {
+        self.segment_size = SegmentSize::UpTo(self.small_sectors());
+    }
+
+    /// The size of the next segment, in sectors.
+    pub(super) fn next_sectors(&mut self) -> u32 {
+        self.sectors.min(match &mut self.segment_size {
+            SegmentSize::Small => self.small_sectors(),
+            SegmentSize::UpTo(limit) => std::mem::replace(limit, limit.saturating_mul(2)),
+        })
+    }
+
+    /// Whether it is time to prepare the next segment ahead of need.
+    pub(super) fn wants_spare(&self, active: Place) -> bool {
+        let has_room = matches!(self.segment_size, SegmentSize::UpTo(_));
+        has_room && active.sector > active.end.min(self.sectors) / 2
+    }
+
+    fn small_sectors(&self) -> u32 {
+        (4 * self.grid.first()).max(16)
     }
 
     /// Starts no group and no segment until [`resume`](Self::resume).

@@ -12,7 +12,7 @@ fn files_do_not_grow_with_history() {
     let mut host = Host::new(config, Full::new(None));
     let session = host.register();
     let value = [7; 50];
-    let mut most = 0;
+    let (mut most, mut reserve) = (0, 0);
     for at in 0..3_000 {
         let put = Operation::Put {
             key: b"x",
@@ -21,10 +21,15 @@ fn files_do_not_grow_with_history() {
         host.apply(session, at, put);
         let files = host.disk.image();
         let bytes: usize = files.iter().map(|(_, bytes)| bytes.len()).sum();
-        most = most.max(bytes);
+        let held = files
+            .iter()
+            .find(|it| it.0.as_str().starts_with("reserve-"));
+        let held = held.map_or(0, |(_, bytes)| bytes.len());
+        (most, reserve) = (most.max(bytes - held), reserve.max(held));
     }
     // Two snapshots and what was written since the older one, of 400 KB in all.
     assert!((20_000..100_000).contains(&most), "{most} bytes");
+    assert!((1..most).contains(&reserve), "{reserve} bytes");
     host.cut_power(Full::new(None));
     let found = host.apply(session, 3_000, Operation::Get { key: b"x" });
     assert_eq!(
@@ -40,7 +45,7 @@ fn a_snapshot_is_taken_after_so_many_bytes_and_when_one_is_wanted() {
     let mut host = Host::new(config, Full::new(None));
     let session = host.register();
     let snapshots = |host: &mut Host<Full>| {
-        (0..20).for_each(|_| host.turn());
+        (0..40).for_each(|_| host.turn());
         let files = host.disk.image();
         let names = files.iter().map(|(name, _)| name.as_str());
         names.filter(|name| name.starts_with("snap-")).count()
