@@ -9,6 +9,17 @@ use xxhash_rust::xxh3::xxh3_64;
 /// claim to stand: its fingerprint is another.
 pub const BEYOND_CONTRACT: &str = "beyond the contract: ";
 
+const NOTE: &str = " [note: ";
+
+/// Appends a note about the circumstances of a failure. The note does not change the fingerprint.
+#[must_use]
+pub fn with_note(message: String, note: Option<String>) -> String {
+    match note {
+        Some(note) if !message.contains(NOTE) => format!("{message}{NOTE}{note}]"),
+        _ => message,
+    }
+}
+
 /// The fingerprint of a failure, fit for a folder's name: the check and eight hexadecimal digits.
 #[must_use]
 pub fn fingerprint(check: &str, message: &str) -> String {
@@ -44,6 +55,7 @@ pub fn normalise(message: &str) -> String {
     if let Some(rest) = message.strip_prefix(BEYOND_CONTRACT) {
         return format!("{BEYOND_CONTRACT}{}", normalise(rest));
     }
+    let message = message.split_once(NOTE).map_or(message, |(text, _)| text);
     let mut words: Vec<String> = Vec::new();
     let mut rest = without_fork(message).chars().peekable();
     while let Some(c) = rest.next() {
@@ -166,6 +178,13 @@ pub fn split_site(message: &str) -> (&str, Option<&str>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_note_keeps_the_fingerprint() {
+        let noted = with_note("r1 is down".into(), Some("the disk is full on r2".into()));
+        assert_eq!(noted, "r1 is down [note: the disk is full on r2]");
+        assert_eq!(fingerprint("a", &noted), fingerprint("a", "r1 is down"));
+    }
 
     #[test]
     fn a_panic_in_another_crate_is_the_same_on_every_machine() {

@@ -113,7 +113,8 @@ mod tests {
         assert_eq!(summary.ending(), Ending::Passed);
         for text in [
             crate::text::verdict(&summary, "a"),
-            crate::markdown::summary(&summary, "a"),
+            // Markdown quotes names with apostrophes.
+            crate::markdown::summary(&summary, "a").replace('\'', "`"),
         ] {
             assert!(text.contains("`repaired` in 30 runs of a"), "{text}");
             assert!(

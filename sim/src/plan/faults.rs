@@ -108,6 +108,10 @@ impl Targets<'_> {
                 who: self.who(&form.0.replicas, die),
                 by: die.span(&form.0.by),
             },
+            FaultForm::LateWrites(form) => Fault::LateWrites {
+                who: self.who(&form.0.replicas, die),
+                by: die.span(&form.0.by),
+            },
             FaultForm::DiskStall(form) => Fault::DiskStall(self.who(&form.0.replicas, die)),
             FaultForm::BitRot(form) => {
                 let who = self.damaged(&form.0.replicas, die)?;

@@ -146,9 +146,9 @@ pub(super) fn verb(fault: &Fault) -> String {
         | Fault::ReadFailure { who, ppm } => {
             on(who, &format!("rate = {}", unit::<Rate>((*ppm).into())))
         }
-        Fault::SlowDisk { who, by } | Fault::SlowCpu { who, by } => {
-            on(who, &format!("by = {}", span(*by)))
-        }
+        Fault::SlowDisk { who, by }
+        | Fault::SlowCpu { who, by }
+        | Fault::LateWrites { who, by } => on(who, &format!("by = {}", span(*by))),
         Fault::BitRot { who, spots } | Fault::SectorError { who, spots } => {
             let (sectors, files, tail) = (spots.sectors, quoted(&spots.files), spots.tail);
             on(

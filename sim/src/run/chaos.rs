@@ -1,6 +1,7 @@
 //! The part of a run in which things break: faults, the workload and the script. At sampled
 //! acknowledgements the last-quorum audit forks off.
 
+use synod_reports::fingerprint::with_note;
 use synod_reports::record::Verdict;
 
 use super::course::{Run, Step, last_word};
@@ -144,7 +145,10 @@ impl<J: Judge> Run<J> {
                 };
                 let message =
                     format!("{alone} alone could not answer every read within {within}: {lacks}");
-                Err(failure(Verdict::Liveness, message))
+                Err(failure(
+                    Verdict::Liveness,
+                    with_note(message, fork.full_disks()),
+                ))
             }
             _ => Ok(()),
         }

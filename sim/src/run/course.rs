@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use synod_reports::fingerprint::with_note;
 use synod_reports::record::{Operations, Service, Verdict};
 
 use crate::check::checker::Checker;
@@ -263,7 +264,10 @@ impl<J: Judge> Run<J> {
 
     /// Whatever ended the run, what clients saw until then is judged: a lost write weighs more than a stall,
     /// and nobody who knows of the stall may miss it.
-    pub(super) fn weighed(&mut self, failure: Failure) -> Failure {
+    pub(super) fn weighed(&mut self, mut failure: Failure) -> Failure {
+        if matches!(failure.class, Verdict::Liveness | Verdict::Expectation) {
+            failure.message = with_note(failure.message, self.world.full_disks());
+        }
         if self.phase == Phase::Over || failure.class == Verdict::Safety {
             return failure;
         }

@@ -128,6 +128,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/negative/primary-copy-power-loss.toml"),
     ),
     (
+        "regressions/accepts-fill-a-lagging-disk",
+        include_str!("../../library/regressions/accepts-fill-a-lagging-disk.toml"),
+    ),
+    (
         "regressions/deposed-leader-commits",
         include_str!("../../library/regressions/deposed-leader-commits.toml"),
     ),
@@ -180,6 +184,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/log-behind-a-repair.toml"),
     ),
     (
+        "regressions/log-fills-the-disk",
+        include_str!("../../library/regressions/log-fills-the-disk.toml"),
+    ),
+    (
         "regressions/no-successor-on-slow-disks",
         include_str!("../../library/regressions/no-successor-on-slow-disks.toml"),
     ),
@@ -216,6 +224,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/quiet-replica-fills-its-disk.toml"),
     ),
     (
+        "regressions/read-errors-condemn-a-log",
+        include_str!("../../library/regressions/read-errors-condemn-a-log.toml"),
+    ),
+    (
         "regressions/reads-wait-for-recovery",
         include_str!("../../library/regressions/reads-wait-for-recovery.toml"),
     ),
@@ -250,6 +262,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "safety/all-with-the-old-leader",
         include_str!("../../library/safety/all-with-the-old-leader.toml"),
+    ),
+    (
+        "safety/any-message-fault-rate",
+        include_str!("../../library/safety/any-message-fault-rate.toml"),
     ),
     (
         "safety/clock-drift",
@@ -388,6 +404,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/smoke/healthy-5.toml"),
     ),
     (
+        "storage/any-error-rate",
+        include_str!("../../library/storage/any-error-rate.toml"),
+    ),
+    (
         "storage/astray-in-a-short-log",
         include_str!("../../library/storage/astray-in-a-short-log.toml"),
     ),
@@ -406,6 +426,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "storage/crash-points-snapshots",
         include_str!("../../library/storage/crash-points-snapshots.toml"),
+    ),
+    (
+        "storage/crashes-during-repairs",
+        include_str!("../../library/storage/crashes-during-repairs.toml"),
     ),
     (
         "storage/damage-in-weather",
@@ -452,6 +476,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/storage/last-copy.toml"),
     ),
     (
+        "storage/late-writes",
+        include_str!("../../library/storage/late-writes.toml"),
+    ),
+    (
         "storage/latent-errors",
         include_str!("../../library/storage/latent-errors.toml"),
     ),
@@ -478,6 +506,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "storage/power-loss-in-recovery",
         include_str!("../../library/storage/power-loss-in-recovery.toml"),
+    ),
+    (
+        "storage/reads-fail-at-boot",
+        include_str!("../../library/storage/reads-fail-at-boot.toml"),
     ),
     (
         "storage/repair-disturbed",
@@ -530,6 +562,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "storage/slow-syncs-long-values",
         include_str!("../../library/storage/slow-syncs-long-values.toml"),
+    ),
+    (
+        "storage/tight-disks",
+        include_str!("../../library/storage/tight-disks.toml"),
     ),
     (
         "storage/torn-tail",

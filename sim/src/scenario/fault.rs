@@ -465,6 +465,14 @@ pub enum Fault {
     /// A partition, or a fault of links, that begins just before a replica next does this. It ends when its
     /// hold does, whether it has begun or not.
     Before(Moment, Box<Self>),
+    /// Writes that are in flight when a process is killed land later, perhaps after the next boot has read
+    /// the file. Without this fault they land at the kill or never.
+    LateWrites {
+        /// The replicas whose disks do this.
+        who: Who,
+        /// The longest time from the kill to the landing.
+        by: Span,
+    },
 }
 
 impl Fault {
@@ -542,6 +550,7 @@ impl Fault {
             | Self::ReadFailure { who, .. }
             | Self::DiskFull(who)
             | Self::SlowDisk { who, .. }
+            | Self::LateWrites { who, .. }
             | Self::DiskStall(who)
             | Self::BitRot { who, .. }
             | Self::SectorError { who, .. }
@@ -598,6 +607,7 @@ impl Fault {
             Self::ReadFailure { .. } => "read-failure",
             Self::DiskFull(_) => "disk-full",
             Self::SlowDisk { .. } => "slow-disk",
+            Self::LateWrites { .. } => "late-writes",
             Self::DiskStall(_) => "disk-stall",
             Self::BitRot { .. } => "bit-rot",
             Self::SectorError { .. } => "sector-error",

@@ -266,11 +266,11 @@ form!(
     }
 );
 form!(
-    /// `slow-disk` and `slow-cpu`.
+    /// `slow-disk`, `slow-cpu` and `late-writes`.
     SlowForm {
         /// Whose disk or process.
         replicas: Select,
-        /// The extra time of each operation, or the time of each step.
+        /// The extra time of each operation, the time of each step, or the longest delay of a write.
         #[serde(default = "some_delay")]
         by: Ranged<Time>,
     }

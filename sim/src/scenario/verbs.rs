@@ -146,6 +146,8 @@ fault_verbs! {
     clock_jump "clock-jump" => ClockJump(ClockJumpForm),
     /// Change the rate of clocks.
     clock_drift "clock-drift" => ClockDrift(ClockDriftForm),
+    /// Let the writes of a killed process land later.
+    late_writes "late-writes" => LateWrites(Short<SlowForm>),
 }
 
 impl FaultForm {
@@ -231,7 +233,9 @@ impl FaultForm {
             Self::SyncFailure(form) | Self::WriteFailure(form) | Self::ReadFailure(form) => {
                 form.0.replicas.each(visit)
             }
-            Self::SlowDisk(form) | Self::SlowCpu(form) => form.0.replicas.each(visit),
+            Self::SlowDisk(form) | Self::SlowCpu(form) | Self::LateWrites(form) => {
+                form.0.replicas.each(visit)
+            }
             Self::BitRot(form) | Self::SectorError(form) => form.0.replicas.each(visit),
             Self::ClockJump(form) => form.replicas.each(visit),
             Self::ClockDrift(form) => form.replicas.each(visit),

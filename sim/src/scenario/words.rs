@@ -672,6 +672,12 @@ macro_rules! faults {
                 &["disk-slow"],
             ),
             verb(
+                "late-writes",
+                Kind::ReplicasOr(&LATE_WRITES),
+                "let writes that are in flight at a kill land later, even after the next boot has read the file",
+                &["late-write", "delayed-writes"],
+            ),
+            verb(
                 "disk-stall",
                 Kind::ReplicasOr(&TARGET),
                 "let no disk operation complete",
@@ -952,6 +958,19 @@ static SLOW: Table = Table {
             TIME,
             "the extra time of each disk operation, or the time of each step",
         ),
+    ],
+};
+
+static LATE_WRITES: Table = Table {
+    what: "a key of `late-writes`",
+    verbs: false,
+    keys: &[
+        needed(
+            "replicas",
+            Kind::Replicas,
+            "the replicas whose disks do this",
+        ),
+        key("by", TIME, "the longest time from the kill to the landing"),
     ],
 };
 

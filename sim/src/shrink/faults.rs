@@ -25,6 +25,7 @@ pub const fn whose(fault: &mut Fault) -> Option<&mut Who> {
         | Fault::ReadFailure { who, .. }
         | Fault::DiskFull(who)
         | Fault::SlowDisk { who, .. }
+        | Fault::LateWrites { who, .. }
         | Fault::DiskStall(who)
         | Fault::BitRot { who, .. }
         | Fault::SectorError { who, .. }

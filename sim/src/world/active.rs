@@ -49,6 +49,7 @@ impl Active {
             Fault::Pause(_) | Fault::Suspend(_) => (Effect::Pause, replicas()),
             Fault::SlowCpu { .. } => (Effect::SlowCpu, replicas()),
             Fault::SlowDisk { .. } => (Effect::SlowDisk, replicas()),
+            Fault::LateWrites { .. } => (Effect::LateWrites, replicas()),
             Fault::DiskFull(_) => (Effect::DiskFull, replicas()),
             Fault::DiskStall(_) => (Effect::DiskStall, replicas()),
             Fault::ClockDrift { .. } => (Effect::ClockDrift, replicas()),
@@ -127,6 +128,7 @@ impl Display for Told<'_> {
             | Fault::WriteFailure { ppm, .. }
             | Fault::ReadFailure { ppm, .. } => (whom(), of::<Rate>("at", *ppm)),
             Fault::SlowDisk { by, .. } | Fault::SlowCpu { by, .. } => (whom(), longer(*by)),
+            Fault::LateWrites { by, .. } => (whom(), format!(" by up to {by}")),
             Fault::ClockJump { by, .. } => (whom(), of::<Offset>("by", *by)),
             Fault::ClockDrift { ppm, .. } => (whom(), of::<Drift>("at", *ppm)),
             Fault::PowerLoss { keep, .. } => (whom(), format!(" keeps {}", name(*keep))),

@@ -92,6 +92,8 @@ pub(super) enum Due {
         op: OpId,
         kind: OpKind,
     },
+    /// A write of a killed process lands.
+    LateWrite(Node, Ticket),
     /// A node may have reached its deadline.
     Wake { node: u8, boot: u32 },
     /// A step that takes time ends.

@@ -141,6 +141,9 @@ impl<O: Observer> World<O> {
             self.stage.by_fault.credit(fault);
         }
         self.stage.eventful = true;
+        if ran && matches!(death, Death::Kill) {
+            self.delay_writes(who);
+        }
         let disk = &mut self.machines[node].disk;
         match death {
             Death::Kill if !ran => {}
@@ -176,6 +179,23 @@ impl<O: Observer> World<O> {
                 }
                 self.tell_lost(who, &report);
             }
+        }
+    }
+
+    /// Under a `late-writes` fault, schedules the writes that the killed process has in flight.
+    fn delay_writes(&mut self, who: Node) {
+        let machine = &mut self.machines[usize::from(who.0)];
+        let Some((fault, longest)) = machine.faults.late_writes else {
+            return;
+        };
+        let by = FaultAt::node(fault, u16::from(who.0));
+        for (ticket, file) in machine.disk.detach_writes() {
+            self.stage.choices.about(Matter::Fault(by));
+            let label = Label::fault(Topic::KillKeep, by);
+            let delay = Span(self.stage.choices.draw(label, longest.0.saturating_add(1)));
+            self.stage.after(delay, Due::LateWrite(who, ticket));
+            let harm = format_args!("a write to {file} lands {delay} after the kill");
+            self.stage.harmed(Effect::LateWrites, who, harm);
         }
     }
 

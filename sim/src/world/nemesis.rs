@@ -101,6 +101,7 @@ impl<O: Observer> World<O> {
             | Fault::ReadFailure { .. }
             | Fault::DiskFull(_)
             | Fault::SlowDisk { .. }
+            | Fault::LateWrites { .. }
             | Fault::DiskStall(_)
             | Fault::SlowCpu { .. } => {}
             Fault::BitRot { spots, .. } => {
@@ -239,6 +240,7 @@ impl<O: Observer> World<O> {
             | Fault::ReadFailure { .. }
             | Fault::DiskFull(_)
             | Fault::SlowDisk { .. }
+            | Fault::LateWrites { .. }
             | Fault::DiskStall(_) => {
                 (0..self.machines.len()).for_each(|node| self.apply_disk_faults(node))
             }
@@ -277,6 +279,7 @@ impl<O: Observer> World<O> {
                 Fault::ReadFailure { ppm, .. } => sum.read.push((active.number, *ppm)),
                 Fault::DiskFull(_) => sum.full = true,
                 Fault::SlowDisk { by, .. } => sum.slow = sum.slow + *by,
+                Fault::LateWrites { by, .. } => sum.late_writes = Some((active.number, *by)),
                 Fault::DiskStall(_) => sum.stalled = true,
                 _ => {}
             }
@@ -624,6 +627,7 @@ const fn is_of_the_disk(fault: &Fault) -> bool {
             | Fault::ReadFailure { .. }
             | Fault::DiskFull(_)
             | Fault::SlowDisk { .. }
+            | Fault::LateWrites { .. }
             | Fault::DiskStall(_)
     )
 }

@@ -106,6 +106,8 @@ pub(super) struct DiskFaults {
     pub full: bool,
     pub slow: Span,
     pub stalled: bool,
+    /// The `late-writes` fault that holds, and its longest delay.
+    pub late_writes: Option<(FaultNumber, Span)>,
 }
 
 /// An operation that a stalled disk holds.
@@ -150,6 +152,8 @@ pub(super) struct Machine {
     pub stalled: Vec<Stalled>,
     /// When the process last heard of an operation that its disk failed.
     pub refused: Option<Instant>,
+    /// When the process last got a `NoSpace` error.
+    pub out_of_space_at: Option<Instant>,
     /// The wall clock has jumped since the last step.
     pub jumped: bool,
     /// The rate has changed since the last step.
@@ -202,6 +206,7 @@ impl Machine {
             faults: DiskFaults::default(),
             stalled: Vec::new(),
             refused: None,
+            out_of_space_at: None,
             jumped: false,
             drifted: false,
             downed_by: Vec::new(),

@@ -283,6 +283,15 @@ impl<O: Observer> World<O> {
         lacks
     }
 
+    /// Names the replicas that got a `NoSpace` error within the last second, as a note for a failure message.
+    pub(crate) fn full_disks(&self) -> Option<String> {
+        let is_recent = |at: Instant| self.stage.now - at < RETRIED_WITHIN;
+        let machines = self.machines.iter().zip(0..);
+        let full = machines.filter(|(machine, _)| machine.out_of_space_at.is_some_and(is_recent));
+        let names: Vec<String> = full.map(|(_, node)| Node(node).to_string()).collect();
+        (!names.is_empty()).then(|| format!("the disk is full on {}", names.join(", ")))
+    }
+
     /// What these nodes lack after the heal, but for slots that they have nobody to get from.
     #[must_use]
     pub fn owing(&self, nodes: &[Node]) -> Vec<String> {

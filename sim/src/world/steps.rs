@@ -162,11 +162,14 @@ impl<O: Observer> World<O> {
             self.stage.took_effect(Effect::ClockDrift, at);
         }
         if let Input::Disk {
-            result: Err(DiskError::Io | DiskError::NoSpace),
+            result: Err(error @ (DiskError::Io | DiskError::NoSpace)),
             ..
         } = input
         {
             machine.refused = Some(self.stage.now);
+            if error == DiskError::NoSpace {
+                machine.out_of_space_at = machine.refused;
+            }
         }
         let mut outputs = std::mem::take(&mut self.outputs);
         let vigil = vigil::begins(

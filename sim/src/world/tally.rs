@@ -117,6 +117,8 @@ counted! {
         ClockDrift = "clock-drift",
         /// A single decision went as it was told.
         Override = "override",
+        /// A write stayed in flight after its process was killed.
+        LateWrites = "late-writes",
     }
 }
 
@@ -300,6 +302,10 @@ mod tests {
             },
             Fault::DiskFull(who.clone()),
             Fault::SlowDisk {
+                who: who.clone(),
+                by: Span(1),
+            },
+            Fault::LateWrites {
                 who: who.clone(),
                 by: Span(1),
             },

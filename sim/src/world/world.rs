@@ -272,6 +272,7 @@ impl<O: Observer> World<O> {
             Due::Wake { node, boot } => self.wake(node.into(), boot),
             Due::Step { node, boot } => self.step_ends(node.into(), boot),
             Due::Boot { node, by } => self.boot_is_due(node.into(), by),
+            Due::LateWrite(node, ticket) => self.machines[usize::from(node.0)].disk.land(ticket),
             Due::Commands(node) => self.deliver_commands(node.0.into()),
             Due::Session(due) => self.session_is_due(due),
             Due::Client(client) => self

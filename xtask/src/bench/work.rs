@@ -79,7 +79,7 @@ pub const REHEARSAL: Size = Size {
 
 /// In how many of a hundred runs of the mix each fault kind must take effect. Jumps of the wall clock
 /// do not count where nobody reads it.
-const RATES: [(&str, f64); 37] = [
+const RATES: [(&str, f64); 38] = [
     ("bit-rot", 15.0),
     ("campaign", 0.3),
     ("clock-drift", 15.0),
@@ -95,6 +95,7 @@ const RATES: [(&str, f64); 37] = [
     ("duplicate", 14.0),
     ("hold-back", 2.5),
     ("kill", 50.0),
+    ("late-writes", 0.2),
     ("lose", 17.0),
     ("lost-names", 12.0),
     ("lost-sectors", 25.0),

@@ -132,7 +132,7 @@ impl FaultLint<'_> {
             | FaultForm::WriteFailure(form)
             | FaultForm::ReadFailure(form) => self.nonzero(&form.0.rate, "rate", RATE),
             FaultForm::Delay(form) => self.nonzero(&form.by, "by", DELAY),
-            FaultForm::SlowDisk(form) | FaultForm::SlowCpu(form) => {
+            FaultForm::SlowDisk(form) | FaultForm::SlowCpu(form) | FaultForm::LateWrites(form) => {
                 self.nonzero(&form.0.by, "by", DELAY);
             }
             _ => {}

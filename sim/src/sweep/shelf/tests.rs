@@ -242,9 +242,13 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
         "liveness/snapshots-under-load",
         "safety/stalled-leader-cut-off",
         "smoke/healthy-3",
+        "storage/crashes-during-repairs",
         "storage/fetched-snapshot-rots",
         "storage/last-copy",
+        "storage/late-writes",
+        "storage/reads-fail-at-boot",
         "storage/rot-behind-overruled-votes",
+        "storage/tight-disks",
     ];
     assert_eq!(missing, unread);
     let refused = of("abd", &["smoke/healthy-3"]).expect_err("its script swaps and deletes");

@@ -59,6 +59,8 @@ struct UnderWay {
     names: u64,
     /// What of it lands when it fails, if that is told.
     lands: Option<Vec<Loose>>,
+    /// Its process was killed, and it lands later all the same.
+    is_detached: bool,
 }
 
 /// What a sync under way covers.
@@ -183,6 +185,7 @@ impl Disk {
             covers,
             names: self.directory.cover(),
             lands: None,
+            is_detached: false,
         });
         ticket
     }

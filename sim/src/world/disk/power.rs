@@ -15,7 +15,8 @@ use crate::scenario::fault::Keep;
 impl Disk {
     /// The process was killed. Its completed writes stay visible and unsynced; writes under way
     /// land as any subset of their sectors, truncations and name operations under way are done or
-    /// not, all in any order; nothing lands later. Syncs under way have done nothing.
+    /// not, all in any order; only [detached](Self::detach_writes) writes land later. Syncs under way
+    /// have done nothing.
     pub fn kill(&mut self, choices: &mut dyn Choices, by: FaultAt) -> KillReport {
         self.kill_keeping(Keep::Any.into(), choices, by)
     }
@@ -29,10 +30,35 @@ impl Disk {
     ) -> KillReport {
         choices.about(Matter::Fault(by));
         let names = self.names();
+        let detached = self.under_way.extract_if(.., |write| write.is_detached);
+        let detached = detached.collect();
         let report = self.settle(kept, &names, choices, Label::fault(Topic::KillKeep, by));
+        self.under_way = detached;
         self.forget_hidden();
         self.forget_nameless();
         report
+    }
+
+    /// Lets the writes under way outlive a kill, until [`land`](Self::land) or a power loss. Returns each
+    /// with its file.
+    pub(crate) fn detach_writes(&mut self) -> Vec<(Ticket, FileName)> {
+        let mut detached = Vec::new();
+        for write in self.under_way.iter_mut().filter(|it| !it.is_detached) {
+            if let DiskOp::Write { file, .. } = write.op {
+                write.is_detached = true;
+                detached.push((write.ticket, file));
+            }
+        }
+        detached
+    }
+
+    /// Completes a detached write, unless a power loss has settled it. It is then visible and unsynced.
+    pub(crate) fn land(&mut self, ticket: Ticket) {
+        if let Some(at) = self.under_way.iter().position(|it| it.ticket == ticket) {
+            let write = self.under_way.remove(at);
+            // No process is left to see an error.
+            let _ = self.perform(&write.op, write.file, Covers::Nothing);
+        }
     }
 
     /// The power is gone. Operations under way are settled as at a kill; then each file keeps any

@@ -43,6 +43,25 @@ fn writes_under_way_land_at_a_kill_as_any_subset_of_their_sectors_and_never_late
 }
 
 #[test]
+fn a_detached_write_lands_after_kills_and_not_after_a_power_loss() {
+    let mut disk = disk(&[("f", "ab")]);
+    let ticket = disk.submit(write("f", 1, "cd"));
+    assert_eq!(disk.detach_writes(), [(ticket, name("f"))]);
+    for _ in 0..2 {
+        disk.kill(&mut Script::default(), NOBODY);
+        assert_eq!(disk.detach_writes(), []);
+        assert_eq!(disk.seen(), files(&[("f", "ab")]));
+    }
+    let mut unpowered = disk.clone();
+    unpowered.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    unpowered.land(ticket);
+    assert_eq!(unpowered.seen(), files(&[("f", "ab")]));
+    disk.land(ticket);
+    assert_eq!(disk.seen(), files(&[("f", "acd")]));
+    assert_eq!(disk.kept(), files(&[("f", "ab")]));
+}
+
+#[test]
 fn other_changes_under_way_are_done_or_not_at_a_kill() {
     let mut disk = disk(&[("f", "ab")]);
     disk.submit(DiskOp::Create(name("g")));
