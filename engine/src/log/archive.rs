@@ -20,7 +20,7 @@ use crate::log::cold::{Cold, Holds};
 use crate::log::disk::{Disk, Ended, Progress, Script};
 use crate::log::identity::Identity;
 use crate::log::sector::{self, Sector, u64_at};
-use crate::log::segment::{Foreign, name};
+use crate::log::segment::{Foreign, name, number_in};
 use crate::probe::Probe;
 use crate::snapshot::Snapshot;
 use crate::time::{Mono, Now};
@@ -344,6 +344,12 @@ impl Archive {
     pub(crate) fn newest(&self) -> (u64, Base) {
         let newest = self.kept.last();
         newest.map_or_else(Default::default, |kept| (kept.bytes, kept.base))
+    }
+
+    /// Whether `other` is a snapshot that is older than an intact one.
+    pub(crate) fn supersedes(&self, other: FileName) -> bool {
+        let numbers = number_in(other, PREFIX).zip(self.kept.last());
+        numbers.is_some_and(|(other, newest)| other < newest.number)
     }
 
     /// Cancels a snapshot that reaches beyond `slot` and waits for a retry. Returns whether there was one.

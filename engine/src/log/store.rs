@@ -187,6 +187,10 @@ impl Store {
                     if let Some(part) = part.take() {
                         disk.remove(name(fetched::PREFIX, part));
                     }
+                    // Recovery has just succeeded without these files.
+                    if open.repair.is_none() {
+                        open.ruins.drain(..).for_each(|file| disk.remove(file));
+                    }
                     names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
                 }
                 if names_sync.take_if(|sync| *sync == op).is_some() && ended.is_ok() {

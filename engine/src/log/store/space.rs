@@ -11,6 +11,8 @@
 
 use std::ops::ControlFlow;
 
+use synod_port::files::FileName;
+
 use super::Told;
 use super::open::Open;
 use super::space_state::{Compaction, FullCompaction, SpaceLevel};
@@ -40,9 +42,11 @@ impl Open {
         self.space.reserve.release(disk);
         self.fetched.remove(disk);
         self.writer.shrink_segments(disk);
-        if self.repair.is_none() {
-            self.ruins.drain(..).for_each(|file| disk.remove(file));
-        }
+        // A later file may only have been unreadable for a while, and may be the only copy of the state.
+        let is_superseded = |file: &mut FileName| self.archive.supersedes(*file);
+        self.ruins
+            .extract_if(.., is_superseded)
+            .for_each(|file| disk.remove(file));
     }
 
     /// Removes the older snapshot and the log that only it needs. The newest one's name must be durable.
@@ -162,32 +166,39 @@ impl Open {
             applied_below,
         };
         let space = &mut self.space;
+        if let FullCompaction::Reserving { bytes } = space.full_compaction
+            && space.reserve.held_bytes() >= bytes
+        {
+            space.reserve.release(disk);
+            self.writer.rotate(disk, probe);
+            let has_open_slots = bytes > 0;
+            space.full_compaction = FullCompaction::Rotating { has_open_slots };
+        }
         match space.full_compaction {
-            FullCompaction::NotNeeded => return ControlFlow::Continue(()),
-            FullCompaction::Done { .. } if space.full_compaction == done => {
-                return ControlFlow::Continue(());
-            }
+            FullCompaction::NotNeeded => ControlFlow::Continue(()),
+            state if state == done => ControlFlow::Continue(()),
             FullCompaction::Due | FullCompaction::Done { .. } => {
                 space.reserve.release(disk);
-                self.writer.rotate(disk, probe);
-                space.full_compaction = FullCompaction::Rotating;
+                ControlFlow::Break(Some(Told::MeasureOpenSlots))
             }
-            FullCompaction::Rotating => {}
-            FullCompaction::Reserving { bytes } if space.reserve.held_bytes() < bytes => {
+            FullCompaction::Reserving { bytes } => {
                 space.reserve.grow(bytes, disk);
-                return ControlFlow::Break(None);
+                ControlFlow::Break(None)
             }
-            FullCompaction::Reserving { .. } => {
-                space.reserve.release(disk);
+            FullCompaction::Rotating { .. } if self.writer.is_rotating() => {
+                ControlFlow::Break(None)
+            }
+            FullCompaction::Rotating {
+                has_open_slots: true,
+            } => {
                 space.full_compaction = FullCompaction::Ending;
-                return ControlFlow::Break(Some(Told::Crowded));
+                ControlFlow::Break(Some(Told::Crowded))
             }
-            FullCompaction::Ending => {
+            FullCompaction::Rotating { .. } | FullCompaction::Ending => {
                 space.full_compaction = done;
-                return ControlFlow::Continue(());
+                ControlFlow::Continue(())
             }
         }
-        ControlFlow::Break((!self.writer.is_rotating()).then_some(Told::MeasureOpenSlots))
     }
 
     /// Decides whether to copy open slots of this size. A large copy frees little, and after a crash it
@@ -196,8 +207,9 @@ impl Open {
         let log_bytes = self.writer.usage(Base::default(), Slot(0)).on_disk;
         // Headers and padding take up to two thirds of a small segment.
         let copy_bytes = 3 * open_bytes;
-        let is_useful = (1..=self.slack_bytes().max(log_bytes / 2)).contains(&copy_bytes);
-        self.space.full_compaction = if is_useful {
+        self.space.full_compaction = if open_bytes == 0 {
+            FullCompaction::Reserving { bytes: 0 }
+        } else if copy_bytes <= self.slack_bytes().max(log_bytes / 2) {
             let bytes = copy_bytes + self.archive.newest().0 + self.slack_bytes() / 4;
             FullCompaction::Reserving { bytes }
         } else {

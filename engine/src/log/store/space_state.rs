@@ -27,11 +27,14 @@ pub(super) enum FullCompaction {
     /// Ordinary snapshots may still free enough.
     NotNeeded,
     Due,
-    /// The log is moving to an empty segment.
-    Rotating,
-    /// The reserve grows to this size, to prove that a copy of the open accepts and a snapshot fit.
+    /// The reserve grows to this size, to prove that a copy of the open accepts and a snapshot fit. It is
+    /// zero if no slot is open.
     Reserving {
         bytes: u64,
+    },
+    /// The log is moving to an empty segment. The open accepts, if any, are then copied there.
+    Rotating {
+        has_open_slots: bool,
     },
     /// It is over once the log is idle.
     Ending,

@@ -144,9 +144,8 @@ impl<P: Probe> Host<P> {
     fn on_told(&mut self, told: Option<Told>) {
         match told {
             None
-            | Some(Told::Reread { .. } | Told::Space(_) | Told::Compact | Told::MeasureOpenSlots) => {
-                ()
-            }
+            | Some(Told::Reread { .. } | Told::Space(_) | Told::Compact | Told::MeasureOpenSlots) =>
+                {}
             Some(Told::Ready(recovered)) => self.on_ready(recovered),
             Some(Told::Durable(Lsn(lsn))) => self.acked = self.acked.max(lsn),
             Some(Told::Promised(ballot)) => self.promised = self.promised.max(ballot),
