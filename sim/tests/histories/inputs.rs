@@ -373,3 +373,36 @@ fn porcupine_operations_in_their_usual_spellings() {
     let unexported = r#"{"ClientId": 0, "Input": {}, "Call": 1, "Output": {}, "Return": 2}"#;
     check(unexported, "kv").is(2, &["capitalised"]);
 }
+
+#[test]
+fn ok_false_is_either_explained_by_other_fields_or_flagged() {
+    let history = |output: &str| {
+        format!(
+            r#"[{{"Input": {{"Op": "write", "Value": 2}}, "Call": 1, "Output": {{}}, "Return": 2}},
+            {{"Input": {{"Op": "read"}}, "Call": 3, "Output": {{"Ok": false, {output}}}, "Return": 4}}]"#
+        )
+    };
+    let stale = history(r#""Exists": true, "Value": 1, "Unknown": false"#);
+    check(stale, "register").is(1, &[]);
+    check(history(r#""Value": 1"#), "register").is(0, &["warning", "`Ok: false`"]);
+}
+
+#[test]
+fn a_read_that_is_invoked_without_its_tuple_takes_the_key_of_its_result() {
+    let history = |done: &[&str], read: &str| {
+        let done = done
+            .iter()
+            .map(|op| format!("0 :invoke {op}\n0 :ok {op}\n"));
+        let lost = "2 :invoke :read nil\n2 :info :read nil\n";
+        let done: String = done.collect();
+        format!("{lost}{done}1 :invoke :read nil\n1 :ok :read {read}\n")
+    };
+    let writes = [":write [7 1]", ":cas [7 [1 2]]", ":write [8 1]"];
+    for model in ["register", "kv"] {
+        check(history(&writes, "[7 2]"), model).is(0, &[]);
+        check(history(&writes, "[7 1]"), model).is(1, &[]);
+    }
+    let adds = [":add [7 1]", ":add [8 2]"];
+    check(history(&adds, "[7 [1]]"), "set").is(0, &[]);
+    check(history(&adds, "[7 [2]]"), "set").is(1, &[]);
+}

@@ -121,7 +121,7 @@ impl HistoryBuilder {
     /// Pairs the events that are still held back.
     pub fn flush(&mut self) -> Result<(), InputError> {
         self.take_errors()?;
-        self.detector.finish();
+        self.detector.finish(self.data_type);
         self.pair_released();
         self.take_errors()
     }

@@ -62,6 +62,8 @@ pub struct Operation {
     pub events: [Event; 2],
     /// Whether its function was a number, whose meaning is a guess.
     pub is_numbered: bool,
+    /// Whether `Ok: false` was taken for an unknown outcome.
+    pub is_ambiguous: bool,
 }
 
 /// Parses an operation. Without an `Input` object, the operation's own fields are the input.
@@ -114,23 +116,28 @@ pub fn parse(
         invocation.value = None;
     }
     let flat = nested.is_none().then_some(object);
-    match (interval.ret, object.find(&["output", "result"]), flat) {
-        (None, ..) => completion.kind = Kind::Info,
+    let is_ambiguous = match (interval.ret, object.find(&["output", "result"]), flat) {
+        (None, ..) => {
+            completion.kind = Kind::Info;
+            false
+        }
         (_, Some(output), _) if output.starts_with('{') => {
             complete(&mut completion, &Object::parse(output)?, None)?
         }
         (_, Some(output), _) => complete(&mut completion, object, Some(json::value(output)?))?,
         (_, None, Some(flat)) => complete(&mut completion, flat, None)?,
         (_, None, None) => complete(&mut completion, object, None)?,
-    }
+    };
     Ok(Operation {
+        is_ambiguous,
         events: [invocation, completion],
         is_numbered: numbered.is_some(),
     })
 }
 
-/// Sets the kind and the value of `event` from the `output` object, or from a bare `result`.
-fn complete(event: &mut Event, output: &Object<'_>, result: Option<Edn>) -> Result<(), String> {
+/// Sets the kind and the value of `event` from the `output` object, or from a bare `result`. Returns
+/// whether `Ok: false` was taken for an unknown outcome.
+fn complete(event: &mut Event, output: &Object<'_>, result: Option<Edn>) -> Result<bool, String> {
     let flag =
         |names: &[&str]| Ok::<_, String>(output.find_value(names)?.and_then(|flag| flag.as_bool()));
     let error = output.find_value(&["error", "err"])?.filter(|error| {
@@ -147,6 +154,8 @@ fn complete(event: &mut Event, output: &Object<'_>, result: Option<Edn>) -> Resu
         event.function,
         Function::Cas | Function::Acquire | Function::Release
     );
+    // Porcupine's etcd model has one output type for all operations, and only cas sets its `Ok`.
+    let is_ok_unused = flag(&["unknown"])?.is_some() && flag(&["found", "exists"])?.is_some();
     let is_no_key = error.as_ref().and_then(Edn::name) == Some("ErrNoKey");
     event.kind = Kind::Ok;
     if event.function == Function::Read && is_no_key {
@@ -161,14 +170,15 @@ fn complete(event: &mut Event, output: &Object<'_>, result: Option<Edn>) -> Resu
         event.value = result.or(output.find_value(&["found", "exists", "ok"])?);
     } else if event.function.answers() && flag(&["found", "exists"])? == Some(false) {
         event.value = Some(Edn::Nil);
-    } else if succeeded == Some(false) {
+    } else if succeeded == Some(false) && !is_ok_unused {
         // It may mean a timeout, a refusal or a missing key. An unknown outcome covers all three.
         event.kind = Kind::Info;
+        return Ok(true);
     } else if event.function.answers() || event.function == Function::Txn {
         // `omitempty` drops the empty string, which is what a get of a missing key returns.
         event.value = result.or(event.get_or_put.then_some(Edn::Nil));
     } else if matches!(event.function, Function::Add | Function::Remove) {
         event.value = result.filter(|changed| changed.as_bool().is_some());
     }
-    Ok(())
+    Ok(false)
 }

@@ -288,6 +288,13 @@ impl HistoryReader {
                     .into(),
             );
         }
+        if operation.is_ambiguous {
+            self.builder.warn(
+                "`Ok: false` is read as an unknown outcome, which can hide a violation; write \
+                 `Exists: false` for a missing key, or `Unknown: true` for a timeout"
+                    .into(),
+            );
+        }
         self.builder.add_operation(operation.events);
         Ok(Parsed::Other)
     }

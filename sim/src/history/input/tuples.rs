@@ -3,6 +3,8 @@
 //! A tuple prints like any pair, so `:write [7 10]` could also write a pair to one register. Events
 //! are held back until one of them settles the question; that is usually one of the first few.
 
+use std::collections::BTreeMap;
+
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
@@ -22,6 +24,8 @@ pub enum Layout {
 pub struct TupleDetector {
     layout: Option<Layout>,
     held: Vec<Event>,
+    /// A held invocation has no argument. With tuples, only its completion names the key.
+    awaits_keys: bool,
 }
 
 impl TupleDetector {
@@ -32,30 +36,69 @@ impl TupleDetector {
 
     /// Takes the next event.
     pub fn push(&mut self, event: Event, data_type: DataType) {
-        if self.layout.is_none() && event.kind == Kind::Invoke {
+        if is_bare(&event) {
+            self.awaits_keys = true;
+        } else if self.layout.is_none() && event.kind == Kind::Invoke {
             self.layout = proof(&event, data_type);
         }
         self.held.push(event);
     }
 
     /// Decides the layout at the end of the history, from weaker evidence.
-    pub fn finish(&mut self) {
-        let suggested = if self.held.iter().any(suggests_tuples) {
+    pub fn finish(&mut self, data_type: DataType) {
+        let suggested = if self
+            .held
+            .iter()
+            .any(|event| suggests_tuples(event, data_type))
+        {
             Layout::Tuples
         } else {
             Layout::Plain
         };
-        self.layout.get_or_insert(suggested);
+        let layout = *self.layout.get_or_insert(suggested);
+        if std::mem::take(&mut self.awaits_keys) && layout == Layout::Tuples {
+            self.copy_keys_from_completions();
+        }
+    }
+
+    /// Gives each invocation without an argument the key of its completion. A read without a result constrains
+    /// nothing, so any key serves.
+    fn copy_keys_from_completions(&mut self) {
+        let key_of = |event: &Event| match &event.value {
+            Some(Edn::List(items)) if items.len() == 2 => Some(items[0].clone()),
+            _ => None,
+        };
+        let any_key = self.held.iter().find_map(key_of);
+        let mut keys = BTreeMap::new();
+        for event in self.held.iter_mut().rev() {
+            if event.kind == Kind::Ok {
+                keys.insert(event.process.clone(), key_of(event));
+            } else if event.kind == Kind::Invoke {
+                let key = keys.remove(&event.process).flatten();
+                if is_bare(event) {
+                    event.key =
+                        key.or(any_key.clone().filter(|_| event.function == Function::Read));
+                }
+            }
+        }
     }
 
     /// Removes and returns the events whose layout is known.
     pub fn release(&mut self) -> impl Iterator<Item = (Event, Layout)> {
-        let layout = self.layout;
+        let layout = self
+            .layout
+            .filter(|it| *it == Layout::Plain || !self.awaits_keys);
         let count = if layout.is_some() { self.held.len() } else { 0 };
         self.held
             .drain(..count)
             .filter_map(move |event| Some((event, layout?)))
     }
+}
+
+/// Whether this is an invocation such as `:invoke :read nil`, which fits both layouts.
+fn is_bare(event: &Event) -> bool {
+    let is_empty = event.key.is_none() && matches!(event.value, None | Some(Edn::Nil));
+    is_empty && event.kind == Kind::Invoke && event.function.answers()
 }
 
 /// The layout that an invocation proves, if any.
@@ -80,13 +123,17 @@ fn proof(event: &Event, data_type: DataType) -> Option<Layout> {
 }
 
 /// Whether an event is hard to explain without tuples.
-fn suggests_tuples(event: &Event) -> bool {
+fn suggests_tuples(event: &Event, data_type: DataType) -> bool {
     let Some(Edn::List(items)) = &event.value else {
         return false;
     };
     match (event.function, event.kind, &items[..]) {
         // In a register of pairs, the expected value would be a pair or nil.
         (Function::Cas, Kind::Invoke, [key, _]) => !matches!(key, Edn::List(_) | Edn::Nil),
+        // A set of pairs would hold nothing but pairs.
+        (Function::Read, Kind::Ok, [key, Edn::List(_) | Edn::Set(_)]) => {
+            data_type == DataType::Set && !matches!(key, Edn::List(_))
+        }
         (Function::Contains, Kind::Ok, [_, _]) => true,
         (function, Kind::Invoke, [_, _]) => function.has_no_argument(),
         _ => false,
