@@ -344,7 +344,12 @@ impl Observer for Suite {
                 Signal::Boot(node)
             }
             Event::Ready(node) => Signal::Ready(node),
-            Event::PowerLost(node) => Signal::PowerLost(node),
+            Event::PowerLost(node) => {
+                if let Some(media) = self.media.get_mut(usize::from(node.0)) {
+                    media.power_lost();
+                }
+                Signal::PowerLost(node)
+            }
             Event::Fact { node, fact } => Signal::Fact(node, fact),
             Event::Invoked { process, call, .. } => Signal::Invoked(process, call),
             Event::Returned {

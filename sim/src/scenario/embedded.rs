@@ -236,6 +236,10 @@ pub const FILES: &[(&str, &str)] = &[
         include_str!("../../library/regressions/registrations-without-end.toml"),
     ),
     (
+        "regressions/reused-segment-number",
+        include_str!("../../library/regressions/reused-segment-number.toml"),
+    ),
+    (
         "regressions/snapshot-begun-anew-for-ever",
         include_str!("../../library/regressions/snapshot-begun-anew-for-ever.toml"),
     ),
@@ -246,6 +250,10 @@ pub const FILES: &[(&str, &str)] = &[
     (
         "regressions/unreadable-file-stays",
         include_str!("../../library/regressions/unreadable-file-stays.toml"),
+    ),
+    (
+        "regressions/unreadable-snapshot-on-a-full-disk",
+        include_str!("../../library/regressions/unreadable-snapshot-on-a-full-disk.toml"),
     ),
     (
         "regressions/unsynced-vote-of-an-old-boot",

@@ -68,6 +68,10 @@ impl Holders {
         self.read(node, |media, found| media.named(names, found));
     }
 
+    pub fn power_lost(&mut self, node: Node) {
+        self.read(node, |media, _| media.power_lost());
+    }
+
     /// The node starts.
     pub fn booted(&mut self, node: Node) {
         self.read(node, |media, _| media.booted());

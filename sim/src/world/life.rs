@@ -167,6 +167,9 @@ impl<O: Observer> World<O> {
                     u64::from(report.lost_sectors) << 32 | u64::from(report.kept_sectors),
                 );
                 self.stage.emit(&Event::PowerLost(who));
+                if let Some(holders) = &mut self.holders {
+                    holders.power_lost(who);
+                }
                 // What survived is on the media, synced or not.
                 self.tell_names(node);
                 for synced in &report.survived {

@@ -179,6 +179,10 @@ pub trait MediaReader {
     /// that is created under its name is another one.
     fn booted(&mut self) {}
 
+    /// The power failed. The next call of [`named`](Self::named) lists the names that survived. A name that was
+    /// removed and used again since the last directory sync may then refer to either file.
+    fn power_lost(&mut self) {}
+
     /// A copy.
     fn fork(&self) -> Box<dyn MediaReader>;
 }

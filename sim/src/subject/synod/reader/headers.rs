@@ -12,11 +12,19 @@ use crate::subject::process::Durable;
 const CUT: usize = 40;
 const PROVISIONAL_SINCE: usize = 80;
 
+/// A segment that voids the groups above `group` in earlier segments.
+#[derive(Clone, Copy, Debug)]
+struct Cut {
+    segment: u64,
+    group: u64,
+    /// The segment has had a durable name. The cut outlives it, because compaction removes files in any order.
+    is_durable: bool,
+}
+
 /// The headers of one node's segments.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Headers {
-    /// Each segment that voids groups, and the highest group of earlier segments that it leaves valid.
-    cuts: Rc<Vec<(u64, u64)>>,
+    cuts: Rc<Vec<Cut>>,
     /// The first segment number of a repair whose snapshot is not durable.
     provisional_since: Option<u64>,
     /// The same number for the last repair whose snapshot became durable, or 0.
@@ -32,8 +40,14 @@ impl Headers {
             return;
         }
         let cuts = Rc::make_mut(&mut self.cuts);
-        cuts.retain(|(other, _)| *other != segment);
-        cuts.extend(Some((segment, word(header, CUT))).filter(|(_, cut)| *cut != u64::MAX));
+        // A boot reuses the numbers of removed segments.
+        cuts.retain(|cut| cut.segment < segment);
+        let (group, is_durable) = (word(header, CUT), false);
+        cuts.extend((group != u64::MAX).then_some(Cut {
+            segment,
+            group,
+            is_durable,
+        }));
         let since = Some(word(header, PROVISIONAL_SINCE)).filter(|since| *since > self.confirmed);
         if since != self.provisional_since {
             // A later boot has abandoned the repair.
@@ -43,19 +57,20 @@ impl Headers {
 
     /// Exactly these segments, in ascending order, have durable names now.
     pub(super) fn named(&mut self, segments: &[u64]) {
-        let matters = |(segment, _): &(u64, u64)| {
-            segments.last() < Some(segment) || segments.binary_search(segment).is_ok()
-        };
-        if !self.cuts.iter().all(matters) {
-            Rc::make_mut(&mut self.cuts).retain(matters);
-        }
+        Rc::make_mut(&mut self.cuts).retain_mut(|cut| {
+            cut.is_durable |= segments.binary_search(&cut.segment).is_ok();
+            let bound = if cut.is_durable {
+                segments.first()
+            } else {
+                segments.last()
+            };
+            bound < Some(&cut.segment)
+        });
     }
 
-    /// Whether a later segment, one of those with a durable name, voids this group.
-    pub(super) fn is_void(&self, segment: u64, group: u64, named: &[u64]) -> bool {
-        let voids = |(later, cut): &(u64, u64)| {
-            *later > segment && *cut < group && named.binary_search(later).is_ok()
-        };
+    /// Whether a later segment voids this group.
+    pub(super) fn is_void(&self, segment: u64, group: u64) -> bool {
+        let voids = |cut: &Cut| cut.is_durable && cut.segment > segment && cut.group < group;
         self.cuts.iter().any(voids)
     }
 

@@ -168,8 +168,8 @@ impl MediaReader for Media {
                 *segment > newest
             });
         }
+        self.headers.named(&segments);
         if *self.segments != segments {
-            self.headers.named(&segments);
             self.segments = Rc::new(segments);
         }
         if *self.copies != copies {
@@ -183,6 +183,12 @@ impl MediaReader for Media {
             !removed
         });
         self.weigh(found);
+    }
+
+    fn power_lost(&mut self) {
+        // The name may still be that of a removed segment. If it is the new one's, recovery writes the records again.
+        let is_unambiguous = |(segment, _): &(u64, Durable)| !self.segments.contains(segment);
+        Rc::make_mut(&mut self.waiting).retain(is_unambiguous);
     }
 
     fn booted(&mut self) {
@@ -214,7 +220,7 @@ impl Media {
             word(sector, at::GROUP),
             &sector[at::PAYLOAD..at::PAYLOAD + used],
         );
-        if self.headers.is_void(segment, group, &self.segments) {
+        if self.headers.is_void(segment, group) {
             return;
         }
         if count == 1 {

@@ -299,3 +299,33 @@ fn without_names_the_best_pair_counts() {
         "half a pair takes nothing back"
     );
 }
+
+#[test]
+fn a_reused_segment_number_counts_after_a_directory_sync_but_not_after_a_power_loss() {
+    let (mut media, names) = (Media::default(), ["log-00000002"]);
+    named(&mut media, &names);
+    synced(
+        &mut media,
+        "tmp-00000002",
+        &group(2, 1, 1, &[vote(4, (3, 1), b"a")]),
+    );
+    assert_eq!(named(&mut media.clone(), &names), [found(4, b"a")]);
+    media.power_lost();
+    assert_eq!(named(&mut media, &names), []);
+}
+
+#[test]
+fn a_late_group_stays_void_after_the_segment_that_voided_it_is_compacted() {
+    let mut media = Media::default();
+    named(&mut media, &["log-00000001"]);
+    // A header of zeros cuts at group 0.
+    let mut header = vec![0; SECTOR];
+    let sum = crc32_iscsi(&header[4..]);
+    header[..4].copy_from_slice(&sum.to_le_bytes());
+    synced(&mut media, "tmp-00000002", &[(0, header)]);
+    let late = group(1, 1, 1, &[vote(4, (3, 1), b"a")]);
+    assert_eq!(synced(&mut media.clone(), "log-00000001", &late).len(), 1);
+    named(&mut media, &["log-00000001", "log-00000002"]);
+    named(&mut media, &["log-00000001", "log-00000003"]);
+    assert_eq!(synced(&mut media, "log-00000001", &late), []);
+}
