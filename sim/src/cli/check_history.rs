@@ -326,7 +326,9 @@ fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
     } else {
         args.file.clone()
     };
-    let mut guard = crate::sweep::outputs::OutputGuard::new([history]);
+    let clients = history_source::client_files(&history).into_iter();
+    let inputs = clients.map(|(_, file)| file).chain([history]);
+    let mut guard = crate::sweep::outputs::OutputGuard::new(inputs);
     args.picture
         .iter()
         .try_for_each(|file| guard.file("--picture", file))

@@ -9,8 +9,11 @@ use std::time::Duration;
 
 use crate::history::input::{HistoryReader, InputError, LoadedHistory, ReadOptions};
 
-/// The file that etcd's robustness tests write into each `client-N` folder.
-const CLIENT_FILE: &str = "operations.json";
+/// The file that etcd's robustness tests write into a `client-N` folder, plain or compressed.
+const CLIENT_FILES: [&str; 2] = ["operations.json", "operations.json.gz"];
+
+/// The only file of a client that watched and sent no request.
+const WATCH_FILE: &str = "watch.json";
 
 /// How long a named pipe may be without a writer.
 const PIPE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -28,14 +31,13 @@ pub fn load(path: &Path, options: ReadOptions) -> Result<LoadedHistory, String> 
             report.display()
         ));
     }
-    let clients = clients(path);
-    for name in &clients {
-        let file = path.join(name).join(CLIENT_FILE);
-        buffered(&file)
+    let files = client_files(path);
+    for (name, file) in &files {
+        buffered(file)
             .and_then(|input| reader.read_client(name, input))
-            .map_err(|error| located(&file, error))?;
+            .map_err(|error| located(file, error))?;
     }
-    if clients.is_empty() {
+    if files.is_empty() {
         buffered(path)
             .and_then(|input| reader.read(input))
             .map_err(|error| located(path, error))?;
@@ -43,34 +45,42 @@ pub fn load(path: &Path, options: ReadOptions) -> Result<LoadedHistory, String> 
     reader.finish().map_err(|error| located(path, error))
 }
 
-/// The sorted names of the `client-N` folders in `report` that hold operations.
-fn clients(report: &Path) -> Vec<String> {
-    let entries = fs::read_dir(report).into_iter().flatten().flatten();
-    let mut names: Vec<String> = entries
-        .filter_map(|entry| entry.file_name().into_string().ok())
+/// The name and the file of requests of each client in the folder `report`, sorted by name.
+///
+/// Only a client with nothing but watches is left out. For any other client the file is listed even
+/// if it is missing, so that reading it reports the cause.
+pub fn client_files(report: &Path) -> Vec<(String, PathBuf)> {
+    let names = |folder: &Path| {
+        let entries = fs::read_dir(folder)?.flatten();
+        io::Result::Ok(entries.filter_map(|entry| entry.file_name().into_string().ok()))
+    };
+    let only_watched = |folder: &Path| {
+        let is_irrelevant = |name: String| name.starts_with(WATCH_FILE) || name.starts_with('.');
+        names(folder).is_ok_and(|mut names| names.all(is_irrelevant))
+    };
+    let mut clients: Vec<_> = names(report)
+        .into_iter()
+        .flatten()
         .filter(|name| name.starts_with("client-"))
-        // A file that cannot be examined is kept, so that reading it reports the cause.
-        .filter(|name| {
-            let folder = report.join(name);
-            folder.is_dir() && folder.join(CLIENT_FILE).try_exists().unwrap_or(true)
+        .filter_map(|name| {
+            let folder = report.join(&name);
+            let [plain, gzipped] = CLIENT_FILES.map(|file| folder.join(file));
+            let is_gzipped = !plain.exists() && gzipped.exists();
+            let file = if is_gzipped { gzipped } else { plain };
+            (folder.is_dir() && !only_watched(&folder)).then_some((name, file))
         })
         .collect();
-    names.sort();
-    names
+    clients.sort();
+    clients
 }
 
 /// The report folder, if `file` belongs to one of its several clients.
 fn enclosing_report(file: &Path) -> Option<PathBuf> {
-    let file = fs::canonicalize(file)
-        .ok()
-        .filter(|file| file.ends_with(CLIENT_FILE))?;
-    let client = file.parent()?;
-    let clients = clients(client.parent()?);
-    let is_client = clients.iter().any(|name| client.ends_with(name));
-    client
-        .parent()
-        .filter(|_| is_client && clients.len() > 1)
-        .map(Path::to_owned)
+    let file = fs::canonicalize(file).ok()?;
+    let report = file.parent()?.parent()?;
+    let clients = client_files(report);
+    let is_client = clients.iter().any(|(_, other)| *other == file);
+    (is_client && clients.len() > 1).then(|| report.to_owned())
 }
 
 fn open(path: &Path) -> io::Result<Box<dyn Read>> {

@@ -199,6 +199,20 @@ fn a_report_folder_is_one_history() {
     check_path(report.path(), "register").is(2, &["--model kv"]);
     write(2, render(2, &get(&[])));
     check_path(report.path(), "kv").is(1, &["process client-2/2"]);
-    write(2, render(2, &get(&[]))[..50].into());
+    let stale = write(2, render(2, &get(&[]))[..50].into());
     check_path(report.path(), "kv").is(2, &["client-2", "cut off"]);
+
+    let picture = format!("kv --picture {}", reader.display());
+    check_path(report.path(), &picture).is(2, &["would overwrite the input"]);
+
+    write(2, render(2, &get(&[])));
+    let rename = |from: &str, to: &str| {
+        fs::rename(stale.with_file_name(from), stale.with_file_name(to)).expect("renames");
+    };
+    rename("operations.json", "operations.json.gz");
+    check_path(report.path(), "kv").is(1, &["process client-2/2"]);
+    rename("operations.json.gz", "operations.json.part");
+    check_path(report.path(), "kv").is(2, &["client-2/operations.json"]);
+    rename("operations.json.part", "watch.json");
+    check_path(report.path(), "kv").is(0, &["2 operations"]);
 }

@@ -406,3 +406,42 @@ fn a_read_that_is_invoked_without_its_tuple_takes_the_key_of_its_result() {
     check(history(&adds, "[7 [1]]"), "set").is(0, &[]);
     check(history(&adds, "[7 [2]]"), "set").is(1, &[]);
 }
+
+#[test]
+fn the_result_of_an_increment_is_ignored_with_a_warning() {
+    let rows = [
+        "0 invoke incr nil",
+        "0 ok incr 1",
+        "0 invoke incr nil",
+        "0 ok incr 2",
+    ];
+    let porcupine = r#"{"Input":{"Op":"incr"},"Call":1,"Output":{"Value":1},"Return":2}"#;
+    for text in in_each_format(&rows).into_iter().chain([porcupine.into()]) {
+        check(&text, "counter").is(0, &["checks only the results of reads"]);
+    }
+    for text in in_each_format(&["0 invoke add 2", "0 ok add 2"]) {
+        check(&text, "counter").is(0, &[]).has_no_warning();
+    }
+}
+
+#[test]
+fn a_constant_time_causes_a_warning() {
+    let [.., json] = in_each_format(&STALE);
+    let timed = json.replace('}', ", \"time\": 0}");
+    check(&timed, "register").is(0, &["same time", "`--time-field none`"]);
+    check(&timed, "register --time-field none").is(1, &[]);
+}
+
+#[test]
+fn a_client_named_like_the_nemesis_is_checked() {
+    let [.., json] = in_each_format(&STALE);
+    let named = json.replace("\"process\": 1", "\"process\": \"nemesis-client\"");
+    check(&named, "register").is(1, &[]);
+}
+
+#[test]
+fn tabs_escaped_by_rsyslog_are_read() {
+    let [text, ..] = in_each_format(&STALE);
+    let escaped = text.replace("1\t:ok\t:read\t", "1#011:ok#011:read#011");
+    check(&escaped, "register").is(1, &[]);
+}

@@ -145,12 +145,19 @@ impl HistoryBuilder {
             mut ambiguous,
             drains,
             is_store,
+            ignored_result,
             ..
         } = self.pairing;
         if history.operations.is_empty() && !self.has_nemesis {
             return Err(InputError::Empty { expected: EXPECTED });
         }
         self.warnings.extend(timeline.assign(&mut history, order)?);
+        self.warnings.extend(ignored_result.map(|line| {
+            format!(
+                "the update in line {line} returns a value, but the counter model checks only the \
+                 results of reads; record the value as a read to have it checked"
+            )
+        }));
         let is_answer = |outcome| !matches!(outcome, Outcome::Fail | Outcome::Unknown);
         let refused = ambiguous
             .iter()

@@ -68,9 +68,14 @@ impl ProcessId {
     /// Whether an event of this process is a fault injection rather than a client operation. Besides
     /// `:nemesis`, that is any named or negative process that reports a function of no model.
     pub fn is_nemesis(&self, kind: Option<Kind>, function: Option<&str>) -> bool {
-        let injects = || kind == Some(Kind::Info) && function.and_then(Function::named).is_none();
+        let is_known = function.and_then(Function::named).is_some();
+        let injects = || kind == Some(Kind::Info) && !is_known;
         match self {
-            Self::Name(name) => name.to_ascii_lowercase().contains("nemesis") || injects(),
+            Self::Name(name) => {
+                let name = name.to_ascii_lowercase();
+                let is_client = kind != Some(Kind::Info) && is_known;
+                name == "nemesis" || name.contains("nemesis") && !is_client || injects()
+            }
             Self::Number(number) => *number < 0 && injects(),
         }
     }

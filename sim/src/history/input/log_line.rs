@@ -16,6 +16,16 @@ pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
     if line.is_blank_or_comment() {
         return Ok(Parsed::Other);
     }
+    // rsyslog writes a tab as `#011`.
+    if line.text.contains("#011:") {
+        let text = line.text.replace("#011", "\t");
+        return parse(&Line { text, ..*line }, data_type);
+    }
+    if is_operation_map(&line.text) {
+        return Err(
+            "the log mixes columns with operations in EDN or JSON; use one format".to_owned(),
+        );
+    }
     let (mut previous, mut rest) = ("", &line.text[..]);
     // Jepsen also logs maps that contain operations, for example its analysis results.
     let mut open_maps = 0usize;
@@ -25,6 +35,9 @@ pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
             if let Some(kind) = word.strip_prefix(':').and_then(Kind::named)
                 && let Some(parsed) = operation(line.number, previous, kind, after, data_type)?
             {
+                if holds_operation(after) {
+                    return Err("the line holds several operations; is a line end missing?".into());
+                }
                 return Ok(parsed);
             }
             outside_maps.push(word);
@@ -45,6 +58,35 @@ pub fn parse(line: &Line, data_type: DataType) -> Result<Parsed, String> {
         ));
     }
     Ok(Parsed::Other)
+}
+
+/// Whether the whole message is an operation in EDN or JSON. Operations that Jepsen quotes in its
+/// analysis are indented, or nested in another map.
+fn is_operation_map(text: &str) -> bool {
+    let Some(start) = text.find("{:").or_else(|| text.find("{\"")) else {
+        return false;
+    };
+    let (prefix, map) = (&text[..start], &text[start + 1..]);
+    let logger = prefix.trim_end_matches([' ', '-', ':']);
+    let own_fields = map.split('{').next().unwrap_or_default();
+    let has = |name: &str| {
+        own_fields.contains(&format!(":{name} ")) || own_fields.contains(&format!("\"{name}\""))
+    };
+    (prefix.is_empty() || logger.ends_with("jepsen.util") || logger.ends_with("jepsen.print"))
+        && ["process", "type", "f"].into_iter().all(has)
+}
+
+/// Whether `text` contains a process number, a type and a function in a row.
+fn holds_operation(text: &str) -> bool {
+    let words: Vec<&str> = text.split_whitespace().collect();
+    words.windows(3).any(|triple| {
+        triple[0].ends_with(|last: char| last.is_ascii_digit())
+            && triple[1].strip_prefix(':').and_then(Kind::named).is_some()
+            && triple[2]
+                .strip_prefix(':')
+                .and_then(Function::named)
+                .is_some()
+    })
 }
 
 fn next_word(text: &str) -> Option<(&str, &str)> {
@@ -209,6 +251,12 @@ mod tests {
             ":ok :read 1\n",
             "INFO jepsen.util - :ok :read 1\n",
             "1 :ok :read [1\n",
+            "{:process 1, :type :ok, :f :read, :value 2}\n",
+            "INFO jepsen.util - {:process 1, :type :ok, :f :read, :value 2}\n",
+            "{\"process\":1,\"type\":\"ok\",\"f\":\"read\",\"value\":2}\n",
+            "0\t:ok\t:write\t1\t1\t:invoke\t:read\tnil\n",
+            "0 :invoke :read nil1 :invoke :read nil\n",
+            ":nemesis\t:info\t:start\tnil 1\t:ok\t:read\t2\n",
             "1\t:ok\t:read\t1 2\n",
             "INFO jepsen.util - 1 :o",
             "INFO jepsen.util - 1",

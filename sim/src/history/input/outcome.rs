@@ -172,6 +172,12 @@ fn succeeded(
             absent
         }
         (asked, _) if self::asked(event, data_type, values) == Ok(asked) => ABSENT,
+        // `Pairing` notes that this result is ignored.
+        (Asked::Add(_), Some(result))
+            if data_type == DataType::Counter && result.as_integer::<i64>().is_some() =>
+        {
+            ABSENT
+        }
         (Asked::Add(_) | Asked::Remove(_), Some(changed))
             if data_type == DataType::Set && changed.as_bool().is_some() =>
         {

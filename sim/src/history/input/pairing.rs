@@ -23,6 +23,8 @@ pub struct Pairing {
     pub drains: BTreeSet<usize>,
     /// Whether a `get` or `put` has a key.
     pub is_store: bool,
+    /// The first line in which an update of a counter returns something other than its argument.
+    pub ignored_result: Option<u32>,
     data_type: DataType,
     processes: BTreeMap<ProcessId, Process>,
     keys: BTreeMap<Val, u32>,
@@ -33,6 +35,8 @@ struct Process {
     index: u32,
     /// Its pending operation.
     open: Option<(usize, Function)>,
+    /// The argument of its pending operation, in a counter history.
+    amount: Option<i64>,
     /// The line of its unknown outcome, after which it must not be used.
     crashed: Option<u32>,
     /// Whether it is in a drain that logs each dequeue as an operation of its own.
@@ -49,6 +53,7 @@ impl Pairing {
             ambiguous: Vec::new(),
             drains: BTreeSet::new(),
             is_store: false,
+            ignored_result: None,
             data_type,
             processes: BTreeMap::new(),
             keys: BTreeMap::new(),
@@ -151,6 +156,7 @@ impl Pairing {
             self.drains.insert(index);
         }
         process.open = Some((index, event.function));
+        process.amount = self.counter_value(event);
         if self.history.processes.len() == process.index as usize {
             self.history.processes.push(match &event.process {
                 ProcessId::Number(number) => *number,
@@ -171,6 +177,10 @@ impl Pairing {
             .take()
             .ok_or_else(|| format!("process {name} returns without a call"))?;
         let position = self.timeline.record(event, index)?;
+        let result = self.counter_value(event).filter(|_| event.kind == Kind::Ok);
+        if function != Function::Read && result.is_some() && result != process.amount {
+            self.ignored_result.get_or_insert(event.line);
+        }
         let History {
             operations,
             values,
@@ -202,6 +212,13 @@ impl Pairing {
             process.crashed = Some(event.line);
         }
         Ok(())
+    }
+
+    fn counter_value(&self, event: &Event) -> Option<i64> {
+        let value = event.value.as_ref();
+        value
+            .filter(|_| self.data_type == DataType::Counter)?
+            .as_integer()
     }
 
     fn key(&mut self, event: &Event, layout: Layout) -> Result<u32, String> {

@@ -122,11 +122,16 @@ pub fn parse(
             false
         }
         (_, Some(output), _) if output.starts_with('{') => {
-            complete(&mut completion, &Object::parse(output)?, None)?
+            complete(&mut completion, data_type, &Object::parse(output)?, None)?
         }
-        (_, Some(output), _) => complete(&mut completion, object, Some(json::value(output)?))?,
-        (_, None, Some(flat)) => complete(&mut completion, flat, None)?,
-        (_, None, None) => complete(&mut completion, object, None)?,
+        (_, Some(output), _) => complete(
+            &mut completion,
+            data_type,
+            object,
+            Some(json::value(output)?),
+        )?,
+        (_, None, Some(flat)) => complete(&mut completion, data_type, flat, None)?,
+        (_, None, None) => complete(&mut completion, data_type, object, None)?,
     };
     Ok(Operation {
         is_ambiguous,
@@ -137,7 +142,12 @@ pub fn parse(
 
 /// Sets the kind and the value of `event` from the `output` object, or from a bare `result`. Returns
 /// whether `Ok: false` was taken for an unknown outcome.
-fn complete(event: &mut Event, output: &Object<'_>, result: Option<Edn>) -> Result<bool, String> {
+fn complete(
+    event: &mut Event,
+    data_type: DataType,
+    output: &Object<'_>,
+    result: Option<Edn>,
+) -> Result<bool, String> {
     let flag =
         |names: &[&str]| Ok::<_, String>(output.find_value(names)?.and_then(|flag| flag.as_bool()));
     let error = output.find_value(&["error", "err"])?.filter(|error| {
@@ -177,6 +187,8 @@ fn complete(event: &mut Event, output: &Object<'_>, result: Option<Edn>) -> Resu
     } else if event.function.answers() || event.function == Function::Txn {
         // `omitempty` drops the empty string, which is what a get of a missing key returns.
         event.value = result.or(event.get_or_put.then_some(Edn::Nil));
+    } else if data_type == DataType::Counter {
+        event.value = result.filter(|result| result.as_integer::<i64>().is_some());
     } else if matches!(event.function, Function::Add | Function::Remove) {
         event.value = result.filter(|changed| changed.as_bool().is_some());
     }

@@ -98,6 +98,7 @@ impl Timeline {
                     .iter()
                     .copied()
             });
+        let is_constant = used.clone().min() == used.clone().max();
         let scale = Scale::fitting(used);
         // The time and the line of each process's latest completion.
         let mut latest: Vec<Option<(i128, u32)>> = vec![None; history.processes.len()];
@@ -131,6 +132,14 @@ impl Timeline {
             operation.call = scale.apply(call);
             history.operations[at] = operation;
         }
-        Ok(None)
+        Ok((is_constant && history.processes.len() > 1).then(|| {
+            let advice = match order {
+                ProcessOrder::Sequential => {
+                    "; pass `--time-field none` to use the order of the lines"
+                }
+                ProcessOrder::Unordered => "",
+            };
+            format!("every event has the same time, so all processes count as concurrent{advice}")
+        }))
     }
 }
