@@ -21,6 +21,8 @@ const LINKS_MAX: usize = 40;
 pub(crate) struct OutputGuard {
     inputs: Vec<PathBuf>,
     outputs: Vec<(&'static str, PathBuf)>,
+    /// The resolved folders that the command creates before it writes any file.
+    folders: Vec<PathBuf>,
 }
 
 impl OutputGuard {
@@ -29,11 +31,16 @@ impl OutputGuard {
         Self {
             inputs: inputs.into_iter().collect(),
             outputs: Vec::new(),
+            folders: Vec::new(),
         }
     }
 
-    /// Checks a file whose folder must exist already.
+    /// Checks a file whose folder exists, or is created along with an output folder.
     pub fn file(&mut self, option: &'static str, path: &Path) -> Result<(), String> {
+        let folder = resolve(parent(path));
+        if self.folders.iter().any(|new| new.starts_with(&folder)) {
+            return self.file_with_parents(option, path);
+        }
         probe_file(path, probe_folder).map_err(|error| {
             let hint = "name a file that can be written, in a folder that is there";
             format!("{option} {}: {error}; {hint}", path.display())
@@ -58,6 +65,7 @@ impl OutputGuard {
         files: impl IntoIterator<Item = impl AsRef<Path>>,
     ) -> Result<(), String> {
         probe_new_folder(path).map_err(|error| unusable_folder(option, path, &error))?;
+        self.folders.push(resolve(path));
         let mut files = files.into_iter();
         files.try_for_each(|name| self.file_with_parents(option, &path.join(name)))
     }
@@ -243,6 +251,19 @@ mod tests {
         for option in ["--one", "--two"] {
             assert_eq!(guard.file(option, Path::new("/dev/null")), Ok(()));
         }
+    }
+
+    #[test]
+    fn a_file_may_be_in_a_folder_that_the_command_creates() {
+        let place = tempfile::tempdir().expect("a folder");
+        let at = |name: &str| place.path().join(name);
+        let mut guard = OutputGuard::new([]);
+        assert_eq!(guard.folder("-o", &at("a/b"), ["own"]), Ok(()));
+        assert_eq!(guard.file("--junit", &at("a/b/x")), Ok(()));
+        assert_eq!(guard.file("--junit", &at("a/x")), Ok(()));
+        assert!(guard.file("--junit", &at("a/b/c/x")).is_err());
+        let refused = guard.file("--junit", &at("a/b/own")).expect_err("taken");
+        assert!(refused.contains("would both write"), "{refused}");
     }
 
     #[test]
