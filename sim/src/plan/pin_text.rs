@@ -47,8 +47,12 @@ pub(super) fn unit<U: Unit>(value: i64) -> String {
     format!("\"{}\"", show::<U>(value))
 }
 
+/// A TOML basic string on one line, because the shrinker edits reproducers line by line.
 pub(super) fn quoted(text: &str) -> String {
-    toml::Value::String(text.to_owned()).to_string()
+    // TOML has all of JSON's escapes, and requires one for DEL too.
+    serde_json::Value::from(text)
+        .to_string()
+        .replace('\x7f', "\\u007f")
 }
 
 pub(super) fn text(text: &Text) -> String {

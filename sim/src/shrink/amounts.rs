@@ -73,12 +73,16 @@ impl Amount {
 
     fn of_line(text: &str, listed: bool, line: usize) -> Vec<Self> {
         let mut all = Vec::new();
+        // The keys and values of a client operation are user data, even if they look like numbers.
+        if text.starts_with("invoke =") {
+            return all;
+        }
         let (mut at, mut key) = (0, String::new());
         let bytes = text.as_bytes();
         while at < bytes.len() {
             let rest = &text[at..];
             let length = match bytes[at] {
-                b'"' => rest[1..].find('"').map_or(rest.len(), |end| end + 2),
+                b'"' => string_length(rest),
                 byte if byte.is_ascii_alphanumeric() => rest
                     .find(|c: char| !(c.is_ascii_alphanumeric() || c == '-' || c == '_'))
                     .unwrap_or(rest.len()),
@@ -247,6 +251,17 @@ fn rounded(value: i64, digits: u32) -> (i64, i64) {
 }
 
 /// What a word of a file counts, if it is an amount.
+/// The length of the basic string that `text` starts with, quotes included.
+fn string_length(text: &str) -> usize {
+    let mut is_escaped = false;
+    let end = text.bytes().skip(1).position(|byte| {
+        let is_end = byte == b'"' && !is_escaped;
+        is_escaped = byte == b'\\' && !is_escaped;
+        is_end
+    });
+    end.map_or(text.len(), |end| end + 2)
+}
+
 fn amount(word: &str) -> Option<(Kind, i64)> {
     let Some(inner) = word.strip_prefix('"') else {
         return word.parse().ok().map(|value| (Kind::Count, value));
@@ -301,6 +316,15 @@ mod tests {
         assert!(lists(0, 2_000_000_000).contains("at = \"2s\"lose"));
         assert!(lists(1, 10_000).contains("nth = 2, rate = \"1%\" }"));
         assert!(lists(2, 1).contains("sectors = 1, files"));
+    }
+
+    #[test]
+    fn user_text_holds_no_amounts() {
+        let brief = brief(&[
+            r#"invoke = { client = "c1", key = "12", op = "put", value = "5s" }"#,
+            r#"bit-rot = { files = "a\" 12 \\" }"#,
+        ]);
+        assert_eq!(Amount::all(&brief), []);
     }
 
     #[test]
