@@ -13,21 +13,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-#[path = "src/cli/built_from.rs"]
+#[path = "src/built_from.rs"]
 mod built_from;
 
 fn main() {
     let crate_dir = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     let root = crate_dir.parent().unwrap_or(&crate_dir);
-    // A published package is alone: its own lock file names the others.
-    let places = [
-        root.join("engine/port/src"),
-        root.join("engine/src"),
-        root.join("reports/src"),
-        root.join("Cargo.lock"),
-        crate_dir.join("src"),
-        crate_dir.join("Cargo.lock"),
-    ];
+    embed_scenarios(&crate_dir.join("library"));
+    let places = sources(root, &crate_dir);
     let mut files = Vec::new();
     for place in places.iter().filter(|place| place.exists()) {
         println!("cargo:rerun-if-changed={}", place.display());
@@ -53,6 +46,56 @@ fn main() {
         "cargo:rustc-env=SYNOD_COMMIT={}",
         commit(root).unwrap_or_else(|| "unknown".to_owned())
     );
+}
+
+/// The sources and lock files that a run can depend on.
+///
+/// In the workspace these are the `src` folders of all published crates, which are the workspace dependencies with
+/// a path and a version. A package from a registry has only its own, and a lock file that pins the others.
+fn sources(root: &Path, crate_dir: &Path) -> Vec<PathBuf> {
+    let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
+    let published = manifest
+        .lines()
+        .filter(|line| line.starts_with("synod-") && line.contains("version"));
+    let folders = published.filter_map(|line| line.split_once("path = \"")?.1.split('"').next());
+    let mut places: Vec<_> = folders
+        .map(|folder| root.join(folder).join("src"))
+        .collect();
+    if places.contains(&crate_dir.join("src")) {
+        places.push(root.join("Cargo.lock"));
+        places
+    } else {
+        vec![crate_dir.join("src"), crate_dir.join("Cargo.lock")]
+    }
+}
+
+/// Writes `scenarios.rs`, a list of the name and the text of each scenario below `folder`.
+///
+/// `library` is a link to the workspace's `scenarios`, so that `cargo package` copies the files.
+fn embed_scenarios(folder: &Path) {
+    assert!(
+        folder.is_dir(),
+        "{} must be a symbolic link to scenarios/; on Windows, clone with core.symlinks=true",
+        folder.display()
+    );
+    println!("cargo:rerun-if-changed={}", folder.display());
+    let mut files = Vec::new();
+    collect(folder, &mut files);
+    let named = |file: &PathBuf| {
+        let name = file
+            .strip_prefix(folder)
+            .ok()?
+            .to_str()?
+            .strip_suffix(".toml")?;
+        let is_hidden = name.split(['/', '\\']).any(|part| part.starts_with('.'));
+        (!is_hidden).then(|| (name.replace('\\', "/"), file.clone()))
+    };
+    let mut scenarios: Vec<_> = files.iter().filter_map(named).collect();
+    scenarios.sort();
+    let entry = |(name, file): &(String, PathBuf)| format!("({name:?}, include_str!({file:?})),\n");
+    let entries: String = scenarios.iter().map(entry).collect();
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
+    fs::write(out.join("scenarios.rs"), format!("&[\n{entries}]")).expect("OUT_DIR is writable");
 }
 
 /// All files below a place.

@@ -42,3 +42,7 @@ pub mod triage;
 pub mod waits;
 
 pub use fault_entry::FaultEntry;
+
+/// The path of this file as panic locations spell it. The simulator uses it to recognise its own panics.
+#[doc(hidden)]
+pub const ROOT_FILE: &str = file!();

@@ -5,26 +5,19 @@
 //!
 #![doc = include_str!("../docs/engines.md")]
 
-pub mod build;
-pub mod check;
-pub mod choices;
-pub mod cli;
-pub mod explain;
-pub mod glossary;
-pub mod history;
-pub mod ids;
-pub mod page;
-pub mod panics;
-pub mod plan;
+#[cfg(test)]
+mod built_from;
+mod linked;
+mod macros;
 pub mod prelude;
-pub mod run;
-pub mod scenario;
-pub mod shrink;
-pub mod subject;
-pub mod sweep;
+mod released;
 pub mod testing;
-pub mod time;
-pub mod trace;
-pub mod verdict;
-pub mod vigil;
-pub mod world;
+
+#[doc(hidden)]
+pub use mimalloc::MiMalloc as Allocator;
+#[doc(hidden)]
+pub use released::*;
+pub use synod_adapter as adapter;
+pub use synod_builtin as builtin;
+pub use synod_cli::main_with;
+pub use synod_linearizability as linearizability;

@@ -2,26 +2,26 @@
 
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
-pub use crate::history::operation::{Action, Call, Return, Text};
-pub use crate::ids::{Client, Node};
-pub use crate::scenario::own::OwnSetting;
-pub use crate::subject::contract::{Clocks, Disks, Links};
-pub use crate::subject::kit::answered::{Answered, Before};
-pub use crate::subject::kit::cell::{Cell, Told};
-pub use crate::subject::kit::dialect::{self, Plain, Request};
-pub use crate::subject::kit::frame;
-pub use crate::subject::kit::host::{Host, Label, Leaves};
-pub use crate::subject::kit::ids::Ids;
-pub use crate::subject::kit::in_order::InOrder;
-pub use crate::subject::kit::key_value::KeyValue;
-pub use crate::subject::kit::machine::{Machine, Proposal};
-pub use crate::subject::kit::memory_log::MemoryLog;
-pub use crate::subject::kit::served::Served;
-pub use crate::subject::kit::service::{ReplicatedLog, Service, Start};
-pub use crate::subject::kit::voters::VOTERS;
-pub use crate::subject::process::{
+pub use synod_adapter::contract::{Clocks, Disks, Links};
+pub use synod_adapter::fact::Fact;
+pub use synod_adapter::ids::{Client, Node};
+pub use synod_adapter::kit::answered::{Answered, Before};
+pub use synod_adapter::kit::cell::{Cell, Told};
+pub use synod_adapter::kit::dialect::{self, Plain, Request};
+pub use synod_adapter::kit::frame;
+pub use synod_adapter::kit::host::{Host, Label, Leaves};
+pub use synod_adapter::kit::ids::Ids;
+pub use synod_adapter::kit::in_order::InOrder;
+pub use synod_adapter::kit::key_value::KeyValue;
+pub use synod_adapter::kit::machine::{Machine, Proposal};
+pub use synod_adapter::kit::memory_log::MemoryLog;
+pub use synod_adapter::kit::served::Served;
+pub use synod_adapter::kit::service::{ReplicatedLog, Service, Start};
+pub use synod_adapter::kit::voters::VOTERS;
+pub use synod_adapter::process::{
     Answer, Card, Claim, Description, Dialect, Facts, Input, MediaReader, Now, Output, Process,
     Reader, Refusal, Session, Setup, Subject,
 };
-pub use crate::time::Span;
-pub use crate::trace::event::Fact;
+pub use synod_adapter::settings::OwnSetting;
+pub use synod_adapter::time::Span;
+pub use synod_linearizability::history::operation::{Action, Call, Return, Text};

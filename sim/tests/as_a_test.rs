@@ -16,12 +16,12 @@ synod_sim::test!(
 
 #[test]
 fn a_failing_seed_shows_its_card_and_what_to_paste() {
-    let settings = synod_sim::sweep::settings::Settings {
+    let settings = synod_sweep::settings::Settings {
         bug: Some("accept-below-promise".to_owned()),
         ..Default::default()
     };
     let failed = std::panic::catch_unwind(|| {
-        synod_sim::testing::passes(".", "safety/weather-3", 0..40, settings);
+        synod_cli::testing::passes(".", "safety/weather-3", 0..40, settings);
     });
     let message = failed.expect_err("one of them fails");
     let message = message.downcast_ref::<String>().expect("it is text");
@@ -37,5 +37,5 @@ fn a_failing_seed_shows_its_card_and_what_to_paste() {
 #[test]
 #[should_panic(expected = "no seed")]
 fn no_seed_is_no_test() {
-    synod_sim::testing::passes(".", "safety/weather-3", 3..3, Default::default());
+    synod_cli::testing::passes(".", "safety/weather-3", 3..3, Default::default());
 }

@@ -1,20 +1,20 @@
 //! The story of an audit that fails is told to its end, fork and all; and what else goes wrong in it
 //! hides no lost write.
 
+use synod_adapter::process::ProbeLevel;
+use synod_builtin::paxos::Synod;
+use synod_check::checkers::jury::Jury;
+use synod_check::verdict::court::Court;
+use synod_core::glossary::names;
+use synod_core::run::{Checks, RunSpec, run_judged};
+use synod_core::world::clock::EPOCH;
 use synod_reports::record::Verdict;
-use synod_sim::check::jury::Jury;
-use synod_sim::glossary::names;
-use synod_sim::plan::draw::draw;
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
 use synod_sim::prelude::*;
-use synod_sim::run::{Checks, RunSpec, run_judged};
-use synod_sim::scenario::load::parse;
-use synod_sim::subject::process::ProbeLevel;
-use synod_sim::subject::synod::Synod;
-use synod_sim::sweep::job::{Report, execute};
-use synod_sim::sweep::settings::{Item, Judges, Keep, Settings, Target};
-use synod_sim::sweep::shelf;
-use synod_sim::verdict::court::Court;
-use synod_sim::world::clock::EPOCH;
+use synod_sweep::job::{Report, execute};
+use synod_sweep::settings::{Item, Judges, Keep, Settings, Target};
+use synod_sweep::shelf;
 
 /// The first run of a scenario, from this seed on, that this check fails.
 #[track_caller]

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::Parser as _;
+use synod_cli::Cli;
 use synod_reports::record::Verdict;
-use synod_sim::cli::Cli;
 
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("..")
@@ -92,8 +92,8 @@ fn what_stops_the_bugs_of_others_is_there() {
     let file = root().join("sim/docs/bugs-of-others.md");
     let text = std::fs::read_to_string(file).expect("it can be read");
     let endings = Verdict::ALL.map(Verdict::name);
-    let checks: Vec<&str> = synod_sim::run::checks().chain(endings).collect();
-    let cards = synod_sim::subject::bug_card::bugs("synod");
+    let checks: Vec<&str> = synod_core::run::checks().chain(endings).collect();
+    let cards = synod_sweep::bug_card::bugs("synod");
     let (mut scenarios, mut planted) = (0, 0);
     for line in text.lines().filter(|line| line.starts_with("| ")) {
         // What was between quotes of code.
@@ -119,7 +119,7 @@ fn what_holds_the_engine_to_its_word_is_there() {
     let text = std::fs::read_to_string(root().join("engine/README.md")).expect("it can be read");
     let features = text.split("\n## ").next().unwrap_or_default();
     let contracts = sources(&root().join("engine/src"));
-    let cards = synod_sim::subject::bug_card::bugs("synod");
+    let cards = synod_sweep::bug_card::bugs("synod");
     let mut counts = [0; 3];
     for line in features.lines().filter(|line| line.starts_with("| ")) {
         let cells = line.split('|').skip(2);

@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseError, TestRng, TestRunner};
+use synod_core::world::disk::{Disk, Fate, SECTOR, Ticket};
 use synod_port::files::{DiskError, DiskOp, FileName};
-use synod_sim::choices::{FaultAt, Seeded};
-use synod_sim::scenario::fault::Keep;
-use synod_sim::world::disk::{Disk, Fate, SECTOR, Ticket};
+use synod_scenario::choices::{FaultAt, Seeded};
+use synod_scenario::fault::Keep;
 
 const SECTORS: usize = 8;
 const NOBODY: FaultAt = FaultAt::nobody(0);

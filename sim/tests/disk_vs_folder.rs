@@ -8,9 +8,9 @@ use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::PathBuf;
 
 use proptest::prelude::*;
+use synod_core::world::disk::{Disk, Fate};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
-use synod_sim::choices::{FaultAt, Seeded};
-use synod_sim::world::disk::{Disk, Fate};
+use synod_scenario::choices::{FaultAt, Seeded};
 
 /// A real folder behind the port.
 struct Folder {

@@ -4,8 +4,8 @@
 use std::io::Write;
 use std::process::{Command, ExitCode, Stdio};
 
+use synod_builtin::abd::Abd;
 use synod_sim::prelude::*;
-use synod_sim::subject::abd::Abd;
 
 /// As the engine that is built in, but each boot prints what a worker might say, and what is no
 /// text and no line; and r2 of three is caught in its twentieth step.
@@ -79,7 +79,7 @@ fn main() -> ExitCode {
         .first()
         .is_some_and(|word| ["sweep", "replay", "worker"].contains(&&word[..]));
     if is_command {
-        return synod_sim::cli::main_with(&[&Endless]);
+        return synod_cli::main_with(&[&Endless]);
     }
     if words.iter().any(|word| word == "--list") {
         println!("an_endless_step_is_named: test");

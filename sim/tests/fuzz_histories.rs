@@ -9,14 +9,16 @@ use std::fs;
 use std::path::Path;
 
 use proptest::prelude::*;
+use synod_linearizability::checker::answer::{explain, text};
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::check::{Verdict, check};
+use synod_linearizability::checker::models::check_data_type;
+use synod_linearizability::history::input::{
+    DataType, Format, HistoryReader, Model, ReadOptions, read,
+};
+use synod_linearizability::history::jsonl;
 use synod_reports::page::html::html;
-use synod_sim::check::linearizability::answer::{explain, text};
-use synod_sim::check::linearizability::budget::Budget;
-use synod_sim::check::linearizability::check::{Verdict, check};
-use synod_sim::check::linearizability::models::check_data_type;
-use synod_sim::history::input::{DataType, Format, HistoryReader, Model, ReadOptions, read};
-use synod_sim::history::jsonl;
-use synod_sim::page::history::of_history;
+use synod_sweep::page::history::of_history;
 
 mod damage;
 

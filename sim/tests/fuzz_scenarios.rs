@@ -4,16 +4,16 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 use proptest::test_runner::TestRunner;
+use synod_core::glossary::names;
+use synod_core::run::{RunSpec, run};
 use synod_reports::record::Verdict;
-use synod_sim::glossary::names;
-use synod_sim::plan::Plan;
-use synod_sim::plan::draw::draw;
-use synod_sim::plan::pin::to_toml;
-use synod_sim::run::{RunSpec, run};
-use synod_sim::scenario::embedded::FILES;
-use synod_sim::scenario::form::Repro;
-use synod_sim::scenario::load::parse;
-use synod_sim::scenario::names::Names;
+use synod_scenario::embedded;
+use synod_scenario::form::Repro;
+use synod_scenario::load::parse;
+use synod_scenario::names::Names;
+use synod_scenario::plan::Plan;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::to_toml;
 
 mod damage;
 
@@ -173,7 +173,7 @@ fn seeds() -> Vec<Vec<u8>> {
         to_toml(&draw(&scenario, 7), &repro).into_bytes()
     };
     let short = ["safety/stale-read", "smoke/healthy-3"];
-    FILES
+    embedded::files()
         .iter()
         .map(|(_, text)| text.as_bytes().to_vec())
         .chain(short.iter().map(drawn))
@@ -181,7 +181,7 @@ fn seeds() -> Vec<Vec<u8>> {
 }
 
 fn text_of(name: &str) -> &'static str {
-    let file = FILES.iter().find(|(file, _)| *file == name);
+    let file = embedded::files().iter().find(|(file, _)| *file == name);
     file.expect("it is in the library").1
 }
 

@@ -1,6 +1,6 @@
 //! Every build gives the digests that are committed, in debug and in release.
 
-use synod_sim::sweep::golden::{PATH, digests};
+use synod_sweep::golden::{PATH, digests};
 
 #[test]
 fn the_golden_digests_are_reproduced() {

@@ -15,8 +15,8 @@ mod inputs;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use synod_sim::cli::check_history::{CheckHistoryArgs, FormatArg, InputArg, ModelArg, run};
-use synod_sim::history::input::{Format, Model, read};
+use synod_cli::check_history::{CheckHistoryArgs, FormatArg, InputArg, ModelArg, run};
+use synod_linearizability::history::input::{Format, Model, read};
 
 fn args(file: &Path, model: ModelArg, input: InputArg) -> CheckHistoryArgs {
     CheckHistoryArgs {
@@ -124,8 +124,8 @@ fn what_does_not_exist_is_an_error_of_the_input() {
 
 #[test]
 fn a_budget_that_does_not_suffice_is_no_verdict() {
-    use synod_sim::check::linearizability::budget::{Budget, Exhausted};
-    use synod_sim::check::linearizability::check::{Verdict, check};
+    use synod_linearizability::checker::budget::{Budget, Exhausted};
+    use synod_linearizability::checker::check::{Verdict, check};
     let file = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/histories/not-linearizable/hundred-unknown.register.jsonl");
     let history = read(

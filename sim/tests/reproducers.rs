@@ -7,9 +7,9 @@
 
 use std::path::PathBuf;
 
-use synod_sim::sweep::job::execute;
-use synod_sim::sweep::settings::{Item, Keep, Settings, Target};
-use synod_sim::sweep::shelf;
+use synod_sweep::job::execute;
+use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::shelf;
 
 fn files() -> Vec<PathBuf> {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/reproducers");

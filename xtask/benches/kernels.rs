@@ -8,19 +8,19 @@ use std::hint::black_box;
 use std::time::Duration;
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
+use synod_adapter::time::Instant;
+use synod_core::world::agenda::Agenda;
+use synod_core::world::disk::{Disk, Fate};
+use synod_core::world::pinging::ping;
 use synod_engine::codec::message::{decode, encode};
 use synod_engine::command::Value;
 use synod_engine::ids::{Ballot, ClusterId, Incarnation, NodeId, Slot};
 use synod_engine::message::Message;
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::check::check;
+use synod_linearizability::checker::generate::{Shape, generate};
 use synod_port::files::{DiskOp, FileName};
-use synod_sim::check::linearizability::budget::Budget;
-use synod_sim::check::linearizability::check::check;
-use synod_sim::check::linearizability::generate::{Shape, generate};
-use synod_sim::choices::{FaultAt, Seeded};
-use synod_sim::time::Instant;
-use synod_sim::world::agenda::Agenda;
-use synod_sim::world::disk::{Disk, Fate};
-use synod_sim::world::pinging::ping;
+use synod_scenario::choices::{FaultAt, Seeded};
 
 /// What ships allocates with this one.
 #[global_allocator]

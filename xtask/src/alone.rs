@@ -6,11 +6,11 @@
 
 use std::time::Instant;
 
+use synod_check::checkers::jury::Jury;
 use synod_reports::table;
-use synod_sim::check::jury::Jury;
-use synod_sim::sweep::job::execute;
-use synod_sim::sweep::settings::{Item, Keep, Settings, Target};
-use synod_sim::sweep::shelf;
+use synod_sweep::job::execute;
+use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::shelf;
 
 /// The first seed, far from those that others use.
 const FIRST_SEED: u64 = 6_000_000;
@@ -116,11 +116,11 @@ fn caught(check: &str, bug: &str, within: u64) -> Result<Option<u64>, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use synod_sim::subject::bug_card::bugs;
+    use synod_sweep::bug_card::bugs;
 
     #[test]
     fn every_check_has_a_row_or_is_listed_as_catching_nothing() {
-        for check in synod_sim::run::checks() {
+        for check in synod_core::run::checks() {
             let rows = ROWS.iter().filter(|row| row.0 == check).count();
             assert_eq!(
                 rows,

@@ -9,12 +9,12 @@ use std::path::Path;
 use std::process::Command;
 
 use synod_reports::figure::Figure;
-use synod_sim::build::COMMIT;
-use synod_sim::sweep::bench::{alone, mix};
-use synod_sim::sweep::child::KEEPS_MEMORY;
-use synod_sim::sweep::pool::Place;
-use synod_sim::sweep::settings::Settings;
-use synod_sim::sweep::shelf;
+use synod_sweep::bench::{alone, mix};
+use synod_sweep::build;
+use synod_sweep::child::KEEPS_MEMORY;
+use synod_sweep::pool::Place;
+use synod_sweep::settings::Settings;
+use synod_sweep::shelf;
 
 use crate::{guided, subjects};
 
@@ -90,7 +90,8 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
         &notes,
         arguments.format,
         &format!(
-            "commit {COMMIT}, {times} times{}",
+            "commit {}, {times} times{}",
+            build::info().commit,
             if arguments.quick {
                 ", quick: rough figures"
             } else {

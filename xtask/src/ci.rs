@@ -70,7 +70,7 @@ pub fn run(without_tests: bool) -> Result<(), String> {
         "crash points with snapshots",
         &["crash-points", "storage/crash-points-snapshots"],
     )?;
-    let known = synod_sim::subject::bug_card::bugs("synod");
+    let known = synod_sweep::bug_card::bugs("synod");
     let quarry = QUARRY
         .into_iter()
         .filter(|name| known.iter().any(|card| card.name == *name));

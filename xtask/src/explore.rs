@@ -2,14 +2,14 @@
 //! code.
 
 use clap::{Args, ValueEnum};
+use synod_check::panics::caught;
 use synod_engine::bugs::Bug;
 use synod_explore::cluster::Setup;
 use synod_explore::search::{Found, Search, Strategy};
 use synod_explore::shrink::{replay, shrink};
 use synod_reports::interval::median_time;
 use synod_reports::table::rounded;
-use synod_sim::panics::caught;
-use synod_sim::sweep::cost::cpu_of_this;
+use synod_sweep::cost::cpu_of_this;
 
 use crate::planted::without_disk;
 

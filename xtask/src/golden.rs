@@ -1,6 +1,6 @@
 //! `bless`: writes the golden digests that `sim/tests/golden.rs` holds every build against.
 
-use synod_sim::sweep::golden::{PATH, digests};
+use synod_sweep::golden::{PATH, digests};
 
 /// Renews the file.
 ///

@@ -33,7 +33,7 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
         fs::remove_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     }
     let words = ["synod", "new-harness", NAME, "-o"].map(OsString::from);
-    let made = synod_sim::cli::main(words.into_iter().chain([folder.clone().into()]));
+    let made = synod_cli::main(words.into_iter().chain([folder.clone().into()]));
     expect("synod new-harness", Some(i32::from(made)), 0)?;
     // What others wrote is built here already, and nothing new is fetched.
     fs::copy("Cargo.lock", folder.join("Cargo.lock"))
@@ -91,9 +91,10 @@ impl Package<'_> {
     /// From now on its engine is `abd`, as an outsider would have to write it, and its scenarios are the library's.
     fn become_abd(&self) -> Result<(), String> {
         let failed = |error| format!("cannot make abd a guest: {error}");
-        let source = fs::read_to_string("sim/src/subject/abd.rs")
+        let source = fs::read_to_string("sim/builtin/src/abd.rs")
             .map_err(failed)?
-            .replace("crate::", "synod_sim::")
+            .replace("synod_adapter::", "synod_sim::adapter::")
+            .replace("synod_linearizability::", "synod_sim::linearizability::")
             .replace("synod_port::files", "synod_sim::prelude")
             .replace("\"abd\"", "\"abd-outside\"");
         let main = source + "synod_sim::main!(&Abd);\n";

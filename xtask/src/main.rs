@@ -112,7 +112,7 @@ fn main() -> ExitCode {
             Chore::Measure { name, folder } => {
                 bench::histories::measure_here(&name, folder.as_deref())
             }
-            Chore::Worker => match synod_sim::sweep::worker::work() {
+            Chore::Worker => match synod_sweep::worker::work() {
                 0 => Ok(()),
                 status => Err(format!("the worker ended with status {status}")),
             },

@@ -3,10 +3,10 @@
 
 use std::fs;
 
-use synod_sim::subject::bug_card::bugs;
-use synod_sim::sweep::job::execute;
-use synod_sim::sweep::settings::{Item, Keep, Settings, Target};
-use synod_sim::sweep::shelf;
+use synod_sweep::bug_card::bugs;
+use synod_sweep::job::execute;
+use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::shelf;
 
 const PAGE: &str = "sim/docs/bugs-of-others.md";
 const SEEDS: u64 = 40;

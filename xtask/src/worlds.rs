@@ -2,11 +2,11 @@
 //! [`synod_explore::worlds`].
 
 use clap::{Args, ValueEnum};
+use synod_check::panics::caught;
 use synod_engine::bugs::Bug;
 use synod_explore::worlds::bounds::{Bounds, Judges, Plan, Reductions, WORLDS, World};
 use synod_explore::worlds::{Counts, End, search};
-use synod_sim::panics::caught;
-use synod_sim::sweep::cost::cpu_of_this;
+use synod_sweep::cost::cpu_of_this;
 
 use crate::planted::without_disk;
 

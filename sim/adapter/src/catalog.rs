@@ -1,16 +1,23 @@
-//! The engines that can be put under test, by name: the guests that this program was started with,
-//! and those that are built in. One more that is built in is a file and a line here; a guest needs
-//! neither ([`cli::main_with`](crate::cli::main_with)).
+//! The registry of engines that can be tested, by name.
+//!
+//! Built-in engines are collected at link time, so the simulator does not depend on them and an engine
+//! change does not rebuild it. A user's engines are added with [`register`].
 
 use std::sync::{PoisonError, RwLock};
 
-use crate::subject::abd::Abd;
-use crate::subject::primary_copy::PrimaryCopy;
-use crate::subject::process::Subject;
-use crate::subject::synod::Synod;
+use crate::process::Subject;
 
-/// Those that are built in.
-const BUILT_IN: &[&dyn Subject] = &[&Synod, &PrimaryCopy, &Abd];
+/// The built-in engines, the default first. A program submits one such list with `inventory::submit!`.
+pub struct BuiltIn(pub &'static [&'static dyn Subject]);
+
+inventory::collect!(BuiltIn);
+
+/// The built-in engines, the default first.
+pub fn built_in() -> impl Iterator<Item = &'static dyn Subject> {
+    inventory::iter::<BuiltIn>()
+        .flat_map(|list| list.0)
+        .copied()
+}
 
 /// Engines that live outside this package, in the order in which they were registered.
 static GUESTS: RwLock<Vec<&dyn Subject>> = RwLock::new(Vec::new());
@@ -21,7 +28,7 @@ static GUESTS: RwLock<Vec<&dyn Subject>> = RwLock::new(Vec::new());
 /// # Errors
 /// A name is that of an engine that is built in, comes twice, or is none.
 pub fn register(guests: &[&'static dyn Subject]) -> Result<(), String> {
-    let mut taken: Vec<&str> = BUILT_IN.iter().map(|subject| subject.name()).collect();
+    let mut taken: Vec<&str> = built_in().map(Subject::name).collect();
     for guest in guests {
         let name = guest.name();
         let is_plain =
@@ -56,51 +63,17 @@ pub fn guests() -> Vec<&'static dyn Subject> {
 
 /// All of them, the guests first.
 pub fn all() -> impl Iterator<Item = &'static dyn Subject> {
-    guests().into_iter().chain(BUILT_IN.iter().copied())
-}
-
-/// The engine that the library of scenarios is written for.
-#[must_use]
-pub fn engine_of_the_library() -> &'static dyn Subject {
-    BUILT_IN[0]
+    guests().into_iter().chain(built_in())
 }
 
 /// The name of the subject of a run when nothing else is said.
 #[must_use]
 pub fn default_subject() -> &'static str {
-    let first = guests().first().copied();
-    first.unwrap_or_else(engine_of_the_library).name()
+    all().next().map_or("", Subject::name)
 }
 
 /// The subject of that name.
 #[must_use]
 pub fn find(name: &str) -> Option<&'static dyn Subject> {
     all().find(|subject| subject.name() == name)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_unique_and_found() {
-        let all: Vec<_> = all().collect();
-        for (index, subject) in all.iter().enumerate() {
-            assert!(
-                all[..index]
-                    .iter()
-                    .all(|other| other.name() != subject.name())
-            );
-            assert!(find(subject.name()).is_some_and(|found| found.name() == subject.name()));
-        }
-        assert!(find("nobody").is_none());
-        assert_eq!(default_subject(), "synod");
-    }
-
-    #[test]
-    fn a_name_that_is_taken_is_refused() {
-        let refused = register(&[&Abd]).expect_err("it is built in");
-        assert_eq!(refused, "two subjects are called `abd`");
-        assert!(guests().is_empty());
-    }
 }

@@ -87,7 +87,7 @@ pub fn majorities(replicas: u8) -> Vec<Vec<Node>> {
 }
 
 /// The fewest replicas that these lack for one of the quorums to be among them; nobody where there are no quorums.
-pub(crate) fn short_of(quorums: &[Vec<Node>], nodes: &[Node]) -> Vec<Node> {
+pub fn short_of(quorums: &[Vec<Node>], nodes: &[Node]) -> Vec<Node> {
     let lacking = |quorum: &Vec<Node>| {
         let others = quorum.iter().filter(|node| !nodes.contains(node));
         others.copied().collect::<Vec<_>>()

@@ -1,7 +1,7 @@
 //! All that a subject assumes of its surroundings, as one value.
 
-use crate::subject::contract::{Clocks, Disks, Links};
-use crate::subject::process::{Setup, Subject};
+use crate::contract::{Clocks, Disks, Links};
+use crate::process::{Setup, Subject};
 
 /// All that a subject assumes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

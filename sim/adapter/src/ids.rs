@@ -1,5 +1,8 @@
 //! Who takes part, by number: replicas, clients, and the faults of a plan.
 
+/// The most replicas that a cluster has.
+pub const REPLICAS_MAX: u8 = 9;
+
 /// A replica, numbered from 0. Shown as `r1`, `r2`, ...
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Node(pub u8);

@@ -1,12 +1,13 @@
-//! The engines under test, behind one port.
+//! The traits that an engine implements to run in the Synod simulator, and a kit of ready-made parts.
 
-pub mod abd;
-pub mod bug_card;
 pub mod catalog;
 pub mod contract;
 pub mod declared;
+pub mod fact;
+pub mod ids;
 pub mod kit;
-pub mod ping;
-pub mod primary_copy;
 pub mod process;
-pub mod synod;
+#[doc(hidden)]
+pub mod released;
+pub mod settings;
+pub mod time;

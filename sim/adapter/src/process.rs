@@ -9,17 +9,20 @@ mod reader;
 
 use std::ops::RangeInclusive;
 
+use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
-use crate::history::operation::{Action, Call, Return};
+use crate::contract::{Clocks, Disks, Links, majorities};
+use crate::fact::Fact;
+use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::plan::Knobs;
-use crate::scenario::own::OwnSetting;
-use crate::scenario::select::REPLICAS_MAX;
-use crate::subject::contract::{Clocks, Disks, Links, majorities};
-use crate::trace::event::Fact;
+use crate::settings::Knobs;
+use crate::settings::OwnSetting;
 
 pub use reader::{Acknowledged, Claim, Description, Durable, MediaReader, Promise, Reader, Report};
+
+/// How the panic begins that ends a run at once when the subject asks for what no host can do.
+pub const MISUSE: &str = "port: ";
 
 /// The identity of every simulated cluster.
 pub const CLUSTER: u64 = 0x53_796e_6f64;
@@ -229,7 +232,7 @@ pub struct Setup {
 
 impl Setup {
     /// What a replica is started with that has run before, if that is another configuration.
-    pub(crate) fn after_restart(&self) -> Option<Self> {
+    pub fn after_restart(&self) -> Option<Self> {
         let segment = self.knobs.segment_after_restart;
         let mut other = (segment > 0 && segment != self.knobs.segment).then(|| self.clone())?;
         other.knobs.segment = segment;
@@ -349,6 +352,12 @@ pub trait Subject: Sync {
     /// Whether a session of up to 256 requests is gone only once more than `Knobs::sessions` were opened.
     /// Then a client that is told so before was told wrong.
     fn keeps_sessions(&self) -> bool {
+        false
+    }
+
+    /// Whether a replica behaves the same at every [`ProbeLevel`]. Audits then run without the probe, which is
+    /// faster.
+    fn is_probe_independent(&self) -> bool {
         false
     }
 

@@ -13,16 +13,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_port::files::{Bytes, DiskError, DiskOk, FileName};
-
-use crate::history::operation::{Action, Return, Text};
-use crate::ids::{Client, Node};
-use crate::subject::kit::cell::{self, Cell, Told};
-use crate::subject::kit::dialect::{Plain, Request, reply, request};
-use crate::subject::kit::frame::{Packed, pack, sealed, unpack, unsealed};
-use crate::subject::process::{
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::kit::cell::{self, Cell, Told};
+use synod_adapter::kit::dialect::{Plain, Request, reply, request};
+use synod_adapter::kit::frame::{Packed, pack, sealed, unpack, unsealed};
+use synod_adapter::process::{
     Answer, Dialect, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
 };
+use synod_linearizability::history::operation::{Action, Return, Text};
+use synod_port::files::{Bytes, DiskError, DiskOk, FileName};
 
 /// The subject.
 #[derive(Clone, Copy, Debug)]

@@ -9,16 +9,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use synod_port::files::{Bytes, DiskOk, DiskOp, FileName};
-
-use crate::history::operation::{Call, Return};
-use crate::ids::{Client, Node};
-use crate::subject::kit::dialect::{Plain, Request, reply, request};
-use crate::subject::kit::in_order::InOrder;
-use crate::subject::kit::key_value::KeyValue;
-use crate::subject::process::{
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::kit::dialect::{Plain, Request, reply, request};
+use synod_adapter::kit::in_order::InOrder;
+use synod_adapter::kit::key_value::KeyValue;
+use synod_adapter::process::{
     Answer, Dialect, Input, Now, Output, Process, Refusal, Session, Setup, Subject,
 };
+use synod_linearizability::history::operation::{Call, Return};
+use synod_port::files::{Bytes, DiskOk, DiskOp, FileName};
 
 /// The subject.
 #[derive(Clone, Copy, Debug)]
@@ -234,16 +233,12 @@ impl Process for Replica {
             Input::Message { from, bytes } => self.on_message(now.mono, from, bytes),
             Input::Request { from, bytes } => self.on_request(now.mono, from, bytes),
             Input::Deadline if now.mono >= self.next_beat => self.beat(now.mono),
-            Input::Campaign
-            | Input::Snapshot
-            | Input::Deadline
-            | Input::Connected { .. }
-            | Input::Disconnected { .. } => {}
             Input::Disk { result, .. } => {
                 if let Some(result) = self.disk.ended(result) {
                     self.on_disk(result);
                 }
             }
+            _ => {}
         }
         self.disk.pump(out);
     }

@@ -4,20 +4,20 @@
 use std::num::NonZero;
 
 use clap::Args;
+use synod_adapter::time::Span;
+use synod_core::glossary::names;
 use synod_reports::figure::{self, Figure};
+use synod_scenario::library::Library;
+use synod_sweep::bench::alone::{self, Work};
+use synod_sweep::bench::mix;
+use synod_sweep::pool::Place;
+use synod_sweep::seeds::{Seeds, SeedsArgument};
+use synod_sweep::settings::Settings;
+use synod_sweep::shelf;
 
-use crate::cli::exit;
-use crate::cli::options::{Format, Global, WorkOptions, document};
-use crate::cli::terminal::{self, fail, print, warn};
-use crate::glossary::names;
-use crate::scenario::library::Library;
-use crate::sweep::bench::alone::{self, Work};
-use crate::sweep::bench::mix;
-use crate::sweep::pool::Place;
-use crate::sweep::seeds::{Seeds, SeedsArgument};
-use crate::sweep::settings::Settings;
-use crate::sweep::shelf;
-use crate::time::Span;
+use crate::exit;
+use crate::options::{Format, Global, WorkOptions, document};
+use crate::terminal::{self, fail, print, warn};
 
 /// What the five replicas go through.
 const SCENARIO: &str = "safety/weather-5";

@@ -1,14 +1,14 @@
 //! `synod bugs`: the bugs that can be planted.
 
 use clap::{Args, Subcommand};
+use synod_adapter::catalog::default_subject;
 use synod_reports::table;
+use synod_sweep::bug_card::{bugs, unknown};
+use synod_sweep::shelf::check_subject;
 
-use crate::cli::exit;
-use crate::cli::options::{Format, document};
-use crate::cli::terminal::{fail, print, say};
-use crate::subject::bug_card::{bugs, unknown};
-use crate::subject::catalog::default_subject;
-use crate::sweep::shelf::check_subject;
+use crate::exit;
+use crate::options::{Format, document};
+use crate::terminal::{fail, print, say};
 
 /// Arguments of `bugs`.
 #[derive(Args, Clone, Debug)]
@@ -91,7 +91,7 @@ pub fn run(arguments: &BugsArgs) -> u8 {
                 card.class,
                 card.difficulty,
                 card.source,
-                crate::cli::terminal::invocation(),
+                crate::terminal::invocation(),
                 card.name
             )),
         },

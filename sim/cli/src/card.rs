@@ -5,14 +5,15 @@ mod io_faults;
 
 use std::collections::BTreeSet;
 
-use crate::check::linearizability::answer::text::said;
-use crate::cli::narrow::Narrow;
-use crate::history::recorded::Recorded;
-use crate::page::run::{read_back, why};
-use crate::sweep::job::Report;
-use crate::trace::tale::{Depth, Line};
-use crate::verdict::histories::LINEARIZABILITY;
-use crate::world::tally::Effect;
+use synod_check::trace::tale::{Depth, Line};
+use synod_check::verdict::histories::LINEARIZABILITY;
+use synod_core::world::tally::Effect;
+use synod_linearizability::checker::answer::text::said;
+use synod_linearizability::history::recorded::Recorded;
+use synod_sweep::job::Report;
+use synod_sweep::page::run::{read_back, why};
+
+use crate::narrow::Narrow;
 
 /// So many lines of what led there.
 const LINES: usize = 20;
@@ -323,8 +324,8 @@ pub fn focus(message: &str) -> Narrow {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Instant;
-    use crate::trace::about::About;
+    use synod_adapter::time::Instant;
+    use synod_check::trace::about::About;
     use synod_reports::line::ResultLine;
     use synod_reports::record::{RunRecord, Verdict};
 

@@ -7,20 +7,20 @@ use std::time::Instant;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, ArgMatches, Args, ValueEnum};
 use serde_json::{Map, Value};
-use synod_reports::page::html::html;
-
-use crate::check::linearizability::answer::{Explanation, json, text};
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::chain::Method;
-use crate::check::linearizability::check::{Report, Verdict};
-use crate::check::linearizability::models::check_data_type;
-use crate::check::linearizability::sensitivity::convention_warnings;
-use crate::cli::{exit, history_source, terminal, units};
-use crate::history::input::{
+use synod_linearizability::checker::answer::{Explanation, json, text};
+use synod_linearizability::checker::budget::{Budget, Exhausted};
+use synod_linearizability::checker::chain::Method;
+use synod_linearizability::checker::check::{Report, Verdict};
+use synod_linearizability::checker::models::check_data_type;
+use synod_linearizability::checker::sensitivity::convention_warnings;
+use synod_linearizability::history::input::{
     Conventions, DataType, FailedCas, Format, Model, Nil, ReadOptions, TimeField, Wanted,
 };
-use crate::history::recorded::{History, Outcome, Recorded};
-use crate::page::history::of_history;
+use synod_linearizability::history::recorded::{History, Outcome, Recorded};
+use synod_reports::page::html::html;
+use synod_sweep::page::history::of_history;
+
+use crate::{exit, history_source, terminal, units};
 
 /// The formats, the conventions, and examples.
 const AFTER_HELP: &str = "\
@@ -328,7 +328,7 @@ fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
     };
     let clients = history_source::client_files(&history).into_iter();
     let inputs = clients.map(|(_, file)| file).chain([history]);
-    let mut guard = crate::sweep::outputs::OutputGuard::new(inputs);
+    let mut guard = synod_sweep::outputs::OutputGuard::new(inputs);
     args.picture
         .iter()
         .try_for_each(|file| guard.file("--picture", file))

@@ -4,25 +4,27 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
+use synod_core::run::RunSpec;
+use synod_core::run::crash_points::{
+    ALL_SUBSETS_UP_TO, Bounds, Crossed, Found, Survey, crash_points,
+};
+use synod_core::world::watch::Window;
 use synod_reports::table::{self, grouped};
+use synod_scenario::choices::strike::Blow;
+use synod_sweep::cost::cpu_of_this;
+use synod_sweep::file::put;
+use synod_sweep::folder::REPRO;
+use synod_sweep::job::{origin_of, spec_of};
+use synod_sweep::outputs::OutputGuard;
+use synod_sweep::settings::{Judges, Settings, Target};
+use synod_sweep::shelf;
+use synod_sweep::source::{Source, expected};
 
-use crate::choices::strike::Blow;
-use crate::cli::exit;
-use crate::cli::options::{Format, Global, RunOptions, document};
-use crate::cli::scenario_warnings::warn_about_scenarios;
-use crate::cli::terminal::{self, fail, invocation, print, quoted, say};
-use crate::cli::units;
-use crate::run::RunSpec;
-use crate::run::crash_points::{ALL_SUBSETS_UP_TO, Bounds, Crossed, Found, Survey, crash_points};
-use crate::sweep::cost::cpu_of_this;
-use crate::sweep::file::put;
-use crate::sweep::folder::REPRO;
-use crate::sweep::job::{origin_of, spec_of};
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::settings::{Judges, Settings, Target};
-use crate::sweep::shelf;
-use crate::sweep::source::{Source, expected};
-use crate::world::watch::Window;
+use crate::exit;
+use crate::options::{Format, Global, RunOptions, document};
+use crate::scenario_warnings::warn_about_scenarios;
+use crate::terminal::{self, fail, invocation, print, quoted, say};
+use crate::units;
 
 /// What is walked when nothing is named.
 const USUAL: &str = "storage/crash-points";

@@ -7,25 +7,25 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
 use clap::Args;
+use synod_check::trace::tale::{Depth, Line};
 use synod_reports::difference::Difference;
 use synod_reports::record::{RunRecord, Verdict};
+use synod_sweep::bug_card::{bugs, unknown};
+use synod_sweep::folder;
+use synod_sweep::pool::Place;
+use synod_sweep::results::results;
+use synod_sweep::seeds::SeedsArgument;
+use synod_sweep::settings::{Judges, Keep, Settings, Target};
+use synod_sweep::shelf;
+use synod_sweep::trials::Trials;
 
-use crate::cli::exit;
-use crate::cli::look;
-use crate::cli::options::{Format, Global, RunOptions, WorkOptions, document};
-use crate::cli::replay::replayed;
-use crate::cli::scenario_warnings::warn_about_scenarios;
-use crate::cli::terminal::{self, Failed, fail, invocation, print, say};
-use crate::cli::which::{Which, options_of};
-use crate::subject::bug_card::{bugs, unknown};
-use crate::sweep::folder;
-use crate::sweep::pool::Place;
-use crate::sweep::results::results;
-use crate::sweep::seeds::SeedsArgument;
-use crate::sweep::settings::{Judges, Keep, Settings, Target};
-use crate::sweep::shelf;
-use crate::sweep::trials::Trials;
-use crate::trace::tale::{Depth, Line};
+use crate::exit;
+use crate::look;
+use crate::options::{Format, Global, RunOptions, WorkOptions, document};
+use crate::replay::replayed;
+use crate::scenario_warnings::warn_about_scenarios;
+use crate::terminal::{self, Failed, fail, invocation, print, say};
+use crate::which::{Which, options_of};
 
 /// Arguments of `diff`.
 #[derive(Args, Clone, Debug)]
@@ -202,7 +202,7 @@ fn made(
     let settings = options.settings(arguments.scenarios.clone());
     let seeds = match arguments.seeds {
         Some(seeds) => seeds.resolve(0),
-        None => crate::sweep::seeds::Seeds {
+        None => synod_sweep::seeds::Seeds {
             start: 0,
             end: SEEDS,
         },
@@ -337,8 +337,8 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::cli::{Cli, Command};
-    use crate::scenario::load::name_of;
+    use crate::{Cli, Command};
+    use synod_scenario::load::name_of;
 
     #[test]
     fn where_sides_part_is_shown_of_a_file_too() {
@@ -362,7 +362,7 @@ mod tests {
     fn a_reproducer_has_a_seed_of_its_own() {
         let repro = concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/tests/reproducers/accept-below-promise.toml"
+            "/../tests/reproducers/accept-below-promise.toml"
         );
         let words = "synod -q diff synod synod --in-process --seeds 0..1";
         let cli = Cli::try_parse_from(words.split(' ').chain([repro])).expect("they are right");

@@ -6,7 +6,7 @@ use std::ffi::{OsStr, OsString};
 use clap::error::ErrorKind;
 use clap::{Arg, Command, Error};
 
-use crate::cli::terminal::say;
+use crate::terminal::say;
 
 /// Says which variables hold values that are refused, when the command line was because of a value.
 pub fn explain(error: &Error, command: Command, arguments: &[OsString]) {

@@ -1,9 +1,8 @@
 //! Exit statuses: their meanings and which of several wins.
 
+use synod_check::verdict::HARNESS as HARNESS_CHECK;
 use synod_reports::record::Verdict;
 use synod_reports::summary::{Ending, Failure, Summary};
-
-use crate::sweep::endings::HARNESS as HARNESS_CHECK;
 
 /// Every run passed.
 pub const PASSED: u8 = 0;

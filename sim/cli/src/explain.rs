@@ -5,26 +5,26 @@ use std::sync::atomic::Ordering;
 
 use clap::Args;
 use serde_json::json;
+use synod_check::checkers::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::trace::tale::{Depth, Line};
+use synod_core::run::{Recording, RunSpec, run as run_once};
 use synod_reports::record::RunRecord;
 use synod_reports::table::{count, grouped};
+use synod_sweep::explain::bake_in::{FUTURES, Moment, bake_in, leaps};
+use synod_sweep::explain::blame::{Blame, blame};
+use synod_sweep::explain::causes::{Cause, Share, causes, share};
+use synod_sweep::explain::neighbour::{Parting, nearest};
+use synod_sweep::explain::provenance;
+use synod_sweep::shrink::case::{Case, Spent};
+use synod_sweep::shrink::search::written;
+use synod_sweep::smaller::case_of;
 
-use crate::check::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use crate::cli::card::focus;
-use crate::cli::exit;
-use crate::cli::options::{Format, Global, RunOptions, document, jobs};
-use crate::cli::terminal::{self, fail, invocation, print, say};
-use crate::cli::units;
-use crate::cli::which::{Failing, Which};
-use crate::explain::bake_in::{FUTURES, Moment, bake_in, leaps};
-use crate::explain::blame::{Blame, blame};
-use crate::explain::causes::{Cause, Share, causes, share};
-use crate::explain::neighbour::{Parting, nearest};
-use crate::explain::provenance;
-use crate::run::{Recording, RunSpec, run as run_once};
-use crate::shrink::case::{Case, Spent};
-use crate::shrink::search::written;
-use crate::sweep::smaller::case_of;
-use crate::trace::tale::{Depth, Line};
+use crate::card::focus;
+use crate::exit;
+use crate::options::{Format, Global, RunOptions, document, jobs};
+use crate::terminal::{self, fail, invocation, print, say};
+use crate::units;
+use crate::which::{Failing, Which};
 
 /// So many leaps are told.
 const LEAPS: usize = 3;
@@ -402,7 +402,7 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::cli::{Cli, Command};
+    use crate::{Cli, Command};
 
     fn status(words: &[&str]) -> u8 {
         let cli = Cli::try_parse_from(words).expect("they are right");

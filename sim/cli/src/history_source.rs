@@ -7,7 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::history::input::{HistoryReader, InputError, LoadedHistory, ReadOptions};
+use synod_linearizability::history::input::{
+    HistoryReader, InputError, LoadedHistory, ReadOptions,
+};
 
 /// The file that etcd's robustness tests write into a `client-N` folder, plain or compressed.
 const CLIENT_FILES: [&str; 2] = ["operations.json", "operations.json.gz"];

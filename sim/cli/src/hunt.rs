@@ -6,23 +6,24 @@ use std::time::Duration;
 
 use clap::Args;
 use serde::Serialize;
+use synod_adapter::catalog::default_subject;
+use synod_check::checkers::jury::Jury;
+use synod_check::trace::logged::LOG_TARGET;
 use synod_reports::hunt::{self, BugCard, HuntRow};
 use synod_reports::{certificate, table};
+use synod_scenario::choices::Strategy;
+use synod_sweep::bug_card::{bugs, unknown};
+use synod_sweep::hunt::{Hunted, Plan, hunt_within};
+use synod_sweep::known;
+use synod_sweep::pool::Place;
+use synod_sweep::seeds::Seeds;
+use synod_sweep::settings::{Judges, Settings};
+use synod_sweep::shelf;
 
-use crate::check::jury::Jury;
-use crate::choices::Strategy;
-use crate::cli::options::{Format, Global, WorkOptions, document};
-use crate::cli::scenario_warnings::warn_about_scenarios;
-use crate::cli::terminal::{self, fail, print, say, warn};
-use crate::cli::{exit, units};
-use crate::subject::bug_card::{bugs, unknown};
-use crate::subject::catalog::default_subject;
-use crate::sweep::hunt::{Hunted, Plan, hunt_within};
-use crate::sweep::known;
-use crate::sweep::pool::Place;
-use crate::sweep::seeds::Seeds;
-use crate::sweep::settings::{Judges, Settings};
-use crate::sweep::shelf;
+use crate::options::{Format, Global, WorkOptions, document};
+use crate::scenario_warnings::warn_about_scenarios;
+use crate::terminal::{self, fail, print, say, warn};
+use crate::{exit, units};
 
 /// Arguments of `hunt`.
 #[derive(Args, Clone, Debug)]
@@ -71,7 +72,7 @@ pub struct HuntArgs {
         value_name = "A..B",
         allow_hyphen_values = true
     )]
-    seeds: Option<crate::sweep::seeds::SeedsArgument>,
+    seeds: Option<synod_sweep::seeds::SeedsArgument>,
     /// Who judges
     #[arg(long, env = "SYNOD_CHECKS", value_enum, default_value_t)]
     checks: Judges,
@@ -211,7 +212,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
                     count,
                     cpu_limit_reached,
                 } = hunted;
-                tracing::info!("{}: {} of {} runs", card.name, count.detections, count.runs);
+                tracing::info!(target: LOG_TARGET, "{}: {} of {} runs", card.name, count.detections, count.runs);
                 if let Some((scenario, seed)) = &count.unsound_run {
                     unsound.push(format!("{} in {scenario} seed {seed}", card.name));
                 }
@@ -318,13 +319,13 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::cli::{Cli, Command};
+    use crate::{Cli, Command};
 
     #[test]
     fn a_reproducer_is_no_place_to_hunt_in() {
         let repro = concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/tests/reproducers/accept-below-promise.toml"
+            "/../tests/reproducers/accept-below-promise.toml"
         );
         let words = "synod -q hunt accept-below-promise --in-process --runs 1 --up-to 0 --scenario";
         let cli = Cli::try_parse_from(words.split(' ').chain([repro])).expect("they are right");

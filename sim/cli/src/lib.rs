@@ -8,14 +8,14 @@
 
 use std::ffi::OsString;
 use std::process::ExitCode;
+use std::sync::LazyLock;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use synod_sweep::build::{self, BuildInfo};
 
 pub mod bench;
 pub mod bugs;
-#[cfg(test)]
-mod built_from;
 pub mod card;
 pub mod check_history;
 pub mod crash_points;
@@ -31,6 +31,8 @@ mod narrow;
 pub mod new_harness;
 pub mod options;
 pub mod profile;
+#[doc(hidden)]
+pub mod released;
 pub mod replay;
 pub mod scenario;
 mod scenario_warnings;
@@ -39,6 +41,7 @@ pub mod shrink;
 pub mod summary;
 pub mod sweep;
 pub mod terminal;
+pub mod testing;
 pub mod trace;
 mod track;
 pub mod triage;
@@ -48,24 +51,15 @@ pub mod which;
 
 use options::Global;
 
-use crate::subject::catalog;
-use crate::subject::process::Subject;
-
-const VERSION: &str = concat!(
-    env!("CARGO_PKG_VERSION"),
-    " (commit ",
-    env!("SYNOD_COMMIT"),
-    ", sources ",
-    env!("SYNOD_BUILD"),
-    ")"
-);
+use synod_adapter::catalog;
+use synod_adapter::process::Subject;
 
 /// Deterministic simulation testing for consensus: sweeps seeds, replays failures, checks
 /// histories.
 #[derive(Parser, Debug)]
 #[command(
     name = "synod",
-    version = VERSION,
+    version = version(),
     max_term_width = 110,
     subcommand_required = true,
     arg_required_else_help = true,
@@ -139,32 +133,7 @@ pub enum Command {
     Worker,
 }
 
-/// The `main` of a package of your own: the whole command, for these engines beside those that are built
-/// in. The first of them is meant when no `--subject` is given.
-///
-/// ```no_run
-/// # use synod_sim::subject::abd::Abd as MyEngine;
-/// synod_sim::main!(&MyEngine);
-/// ```
-///
-/// It brings an allocator, since a run allocates for every message. Who wants another one writes a `main`
-/// that calls [`main_with`](crate::cli::main_with).
-#[macro_export]
-macro_rules! main {
-    ($($guest:expr),* $(,)?) => {
-        #[global_allocator]
-        static ALLOCATOR: $crate::cli::Allocator = $crate::cli::Allocator;
-
-        fn main() -> ::std::process::ExitCode {
-            $crate::cli::main_with(&[$($guest),*])
-        }
-    };
-}
-
-#[doc(hidden)]
-pub use mimalloc::MiMalloc as Allocator;
-
-/// The whole command, for these engines beside those that are built in, as [`main!`](crate::main) has it.
+/// The whole command, for these engines beside those that are built in, as [`main!`](synod_sim::main) has it.
 /// Workers of a sweep are processes of the same program.
 #[must_use]
 pub fn main_with(guests: &[&'static dyn Subject]) -> ExitCode {
@@ -172,7 +141,7 @@ pub fn main_with(guests: &[&'static dyn Subject]) -> ExitCode {
         return ExitCode::from(terminal::fail(exit::USAGE, &message));
     }
     // Before the program's file can be replaced by a newer one.
-    let _ = crate::build::identity();
+    let _ = build::identity();
     ExitCode::from(main(std::env::args_os()))
 }
 
@@ -225,7 +194,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
             exit::PASSED
         }
         Command::Man => man(),
-        Command::Worker => crate::sweep::worker::work(),
+        Command::Worker => synod_sweep::worker::work(),
     };
     terminal::settled(status)
 }
@@ -243,6 +212,21 @@ fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error>
 }
 
 /// One page for the command and all its subcommands.
+fn version() -> &'static str {
+    static TEXT: LazyLock<String> = LazyLock::new(|| {
+        let BuildInfo {
+            commit,
+            source_hash,
+            ..
+        } = build::info();
+        format!(
+            "{} (commit {commit}, sources {source_hash})",
+            build::VERSION
+        )
+    });
+    &TEXT
+}
+
 fn man() -> u8 {
     let mut page = Vec::new();
     let mut command = Cli::command();
@@ -333,3 +317,8 @@ mod tests {
         }
     }
 }
+
+#[cfg(test)]
+use synod_builtin as _;
+#[cfg(test)]
+synod_scenario::embed_workspace_scenarios!();

@@ -1,12 +1,12 @@
 //! Looking at one moment of a run, or at the place where it parts from another.
 
 use clap::Args;
+use synod_check::trace::portrait::ASPECTS;
+use synod_check::trace::tale::{Line, State};
 use synod_reports::table::count;
 
-use crate::cli::narrow::{Bound, Narrow, bound};
-use crate::cli::which::Which;
-use crate::trace::portrait::ASPECTS;
-use crate::trace::tale::{Line, State};
+use crate::narrow::{Bound, Narrow, bound};
+use crate::which::Which;
 
 /// So many lines of each run are shown from where they part.
 const LINES: usize = 10;
@@ -201,17 +201,14 @@ fn changed(was: Option<&State>, is: &State) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Instant;
-    use crate::trace::about::About;
-    use crate::trace::tale::Depth;
+    use synod_adapter::time::Instant;
+    use synod_check::trace::about::About;
+    use synod_check::trace::tale::Depth;
 
     fn line(number: u64, text: &str, state: Option<(&str, &str, &str)>) -> Line {
-        let state = state.map(|(node, life, chosen)| {
-            State {
-                node: node.to_owned(),
-                aspects: ["", "", "", "", "", "", ""].map(str::to_owned),
-            }
-            .with(life, chosen)
+        let state = state.map(|(node, life, chosen)| State {
+            node: node.to_owned(),
+            aspects: [life, "", "", "", "", chosen, ""].map(str::to_owned),
         });
         Line {
             depth: Depth::Story,
@@ -220,14 +217,6 @@ mod tests {
             about: About::default(),
             state,
             text: text.to_owned(),
-        }
-    }
-
-    impl State {
-        fn with(mut self, life: &str, chosen: &str) -> Self {
-            self.aspects[0] = life.to_owned();
-            self.aspects[5] = chosen.to_owned();
-            self
         }
     }
 

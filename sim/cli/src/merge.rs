@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 use synod_reports::junit::Part;
+use synod_sweep::folder::JUNIT;
+use synod_sweep::merge::{Error, ShardSet};
 
-use crate::cli::exit;
-use crate::cli::options::{Format, Global};
-use crate::cli::summary::{
+use crate::exit;
+use crate::options::{Format, Global};
+use crate::summary::{
     again, check_step_summary, print_summary, report_to_github, say_how_to_repeat, write_junit_of,
 };
-use crate::cli::terminal::{fail, print, warn};
-use crate::sweep::folder::JUNIT;
-use crate::sweep::merge::{Error, ShardSet};
+use crate::terminal::{fail, print, warn};
 
 /// Arguments of `merge`.
 #[derive(Args, Clone, Debug)]

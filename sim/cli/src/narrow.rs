@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 
 use clap::Args;
+use synod_adapter::time::Instant;
+use synod_check::trace::tale::Line;
+use synod_scenario::units::{Time, parse};
 
-use crate::cli::units;
-use crate::scenario::units::{Time, parse};
-use crate::time::Instant;
-use crate::trace::tale::Line;
+use crate::units;
 
 /// What a story is narrowed to: a line has to fit all that is given.
 #[derive(Args, Clone, Debug, Default)]
@@ -220,8 +220,8 @@ fn kinds(line: &Line) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::trace::about::About;
-    use crate::trace::tale::Depth;
+    use synod_check::trace::about::About;
+    use synod_check::trace::tale::Depth;
 
     #[test]
     fn a_line_has_to_fit_all_that_is_asked() {

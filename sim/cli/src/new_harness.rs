@@ -4,12 +4,12 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use clap::Args;
+use synod_adapter::catalog;
+use synod_sweep::build;
+use synod_sweep::outputs::resolve;
 
-use crate::build;
-use crate::cli::exit;
-use crate::cli::terminal::{fail, print, quoted, say};
-use crate::subject::catalog;
-use crate::sweep::outputs::resolve;
+use crate::exit;
+use crate::terminal::{fail, print, quoted, say};
 
 /// Arguments of `new-harness`.
 #[derive(Args, Clone, Debug)]
@@ -33,33 +33,41 @@ pub struct NewHarnessArgs {
 }
 
 /// Names that cargo keeps for itself, and those of packages that a harness depends on.
-const RESERVED: [&str; 9] = [
+const RESERVED: [&str; 17] = [
     "build",
     "deps",
     "examples",
     "incremental",
     "test",
+    "synod-adapter",
+    "synod-builtin",
+    "synod-check",
+    "synod-cli",
+    "synod-core",
     "synod-engine",
+    "synod-linearizability",
     "synod-port",
     "synod-reports",
+    "synod-scenario",
     "synod-sim",
+    "synod-sweep",
 ];
 
 /// The files, and what they hold.
 const FILES: [(&str, &str); 8] = [
-    ("Cargo.toml", include_str!("harness/manifest.toml")),
-    ("README.md", include_str!("harness/guide.md")),
+    ("Cargo.toml", include_str!("../template/manifest.toml")),
+    ("README.md", include_str!("../template/guide.md")),
     (".gitignore", "/target\n"),
-    ("clippy.toml", include_str!("harness/bans.toml")),
-    ("src/main.rs", include_str!("harness/main.rs")),
-    ("src/engine.rs", include_str!("harness/engine.rs")),
+    ("clippy.toml", include_str!("../template/bans.toml")),
+    ("src/main.rs", include_str!("../template/main.rs")),
+    ("src/engine.rs", include_str!("../template/engine.rs")),
     (
         "scenarios/power-loss.toml",
-        include_str!("harness/power-loss.toml"),
+        include_str!("../template/power-loss.toml"),
     ),
     (
         "scenarios/lossy-clients.toml",
-        include_str!("harness/lossy-clients.toml"),
+        include_str!("../template/lossy-clients.toml"),
     ),
 ];
 
@@ -114,7 +122,7 @@ impl Dependency {
                         .to_owned(),
                 );
             }
-            (None, _) => Path::new(env!("CARGO_MANIFEST_DIR")),
+            (None, _) => Path::new(build::info().package_folder),
         };
         let is_package = |folder: &PathBuf| {
             let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap_or_default();
@@ -150,10 +158,10 @@ impl Dependency {
 }
 
 fn portability_hint() -> [String; 2] {
-    let revision = if build::COMMIT == "unknown" {
+    let revision = if build::info().commit == "unknown" {
         "COMMIT"
     } else {
-        build::COMMIT
+        build::info().commit
     };
     [
         "synod-sim is a relative path to a local checkout. To build without that checkout, as in CI,".to_owned(),
@@ -202,7 +210,7 @@ fn make(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String> {
         ));
     }
     let sources = arguments.sources.as_deref();
-    let dependency = Dependency::choose(sources, env!("SYNOD_BUILT_FROM"), &folder)?;
+    let dependency = Dependency::choose(sources, build::info().built_from, &folder)?;
     let synod = dependency.to_toml();
     for (file, text) in FILES {
         let text = text.replace("NAME", name).replace("SYNOD", &synod);
@@ -221,14 +229,14 @@ fn write(path: &Path, text: &str) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::glossary::names;
-    use crate::scenario::load::load_file;
+    use synod_core::glossary::names;
+    use synod_scenario::load::load_file;
 
     fn arguments(name: &str, output: PathBuf) -> NewHarnessArgs {
         NewHarnessArgs {
             name: name.to_owned(),
             output: Some(output),
-            sources: Some(env!("CARGO_MANIFEST_DIR").into()),
+            sources: Some(concat!(env!("CARGO_MANIFEST_DIR"), "/..").into()),
         }
     }
 
@@ -282,7 +290,7 @@ mod tests {
 
     #[test]
     fn the_dependency_follows_the_installation() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let chosen = |sources, built_from| {
             Dependency::choose(sources, built_from, &root.join("a/b")).map(|it| it.to_toml())
         };

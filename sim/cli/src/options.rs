@@ -7,13 +7,13 @@ use std::time::Duration;
 use clap::builder::FalseyValueParser;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
+use synod_check::checkers::jury::Jury;
+use synod_scenario::choices::Strategy;
+use synod_sweep::pool::Place;
+use synod_sweep::settings::{BEYOND_CONTRACT, Judges, Settings};
+use synod_sweep::source::Source;
 
-use crate::check::jury::Jury;
-use crate::choices::Strategy;
-use crate::cli::units;
-use crate::sweep::pool::Place;
-use crate::sweep::settings::{BEYOND_CONTRACT, Judges, Settings};
-use crate::sweep::source::Source;
+use crate::units;
 
 /// What every command takes.
 #[derive(Args, Clone, Debug, Default)]

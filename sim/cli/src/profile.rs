@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use clap::ValueEnum;
-
-use crate::sweep::seeds::Seeds;
+use synod_sweep::seeds::Seeds;
 
 /// So many seeds belong to each night, whether or not there is time for all of them. No two nights
 /// share one, and none shares one with what is swept from 0 on.

@@ -6,28 +6,28 @@ use std::sync::Arc;
 
 use clap::Args;
 use serde::Serialize;
+use synod_check::checkers::jury::Jury;
+use synod_check::trace::tale::{Depth, Line, text_of};
+use synod_check::verdict::OUT_OF_MEMORY;
 use synod_reports::record::{NO_DIGEST, RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
+use synod_scenario::plan::length;
+use synod_sweep::build;
+use synod_sweep::file::put;
+use synod_sweep::folder::{PAGE, REPRO};
+use synod_sweep::job::Report;
+use synod_sweep::outputs::OutputGuard;
+use synod_sweep::pool::{Broken, Pool};
+use synod_sweep::settings::{Item, Keep};
+use synod_sweep::source::Origin;
 
-use crate::build;
-use crate::check::jury::Jury;
-use crate::cli::card::card;
-use crate::cli::exit;
-use crate::cli::look::{self, Look};
-use crate::cli::narrow::Narrow;
-use crate::cli::options::{Format, Global, RunOptions, WorkOptions, document};
-use crate::cli::terminal::{self, Failed, fail, invocation, print, say, warn};
-use crate::cli::which::Which;
-use crate::plan::length;
-use crate::sweep::file::put;
-use crate::sweep::folder::{PAGE, REPRO};
-use crate::sweep::job::Report;
-use crate::sweep::lost::OUT_OF_MEMORY;
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::pool::{Broken, Pool};
-use crate::sweep::settings::{Item, Keep};
-use crate::sweep::source::Origin;
-use crate::trace::tale::{Depth, Line, text_of};
+use crate::card::card;
+use crate::exit;
+use crate::look::{self, Look};
+use crate::narrow::Narrow;
+use crate::options::{Format, Global, RunOptions, WorkOptions, document};
+use crate::terminal::{self, Failed, fail, invocation, print, say, warn};
+use crate::which::Which;
 
 /// Arguments of `replay`.
 #[derive(Args, Clone, Debug)]

@@ -6,23 +6,23 @@ use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
+use synod_core::glossary::names;
 use synod_reports::table::count;
+use synod_scenario::form::Repro;
+use synod_scenario::library::{FOLDER, Library, resolve_with_warnings};
+use synod_scenario::load::{Loaded, load_file};
+use synod_scenario::model::Scenario;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::to_toml;
+use synod_scenario::problem::LoadError;
+use synod_scenario::schema;
+use synod_sweep::job_log::inert;
 
-use crate::cli::options::Global;
-use crate::cli::terminal::{self, invocation, quoted, say};
-use crate::cli::try_scenario::{self, TryArgs};
-use crate::cli::units;
-use crate::cli::which::several;
-use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::plan::pin::to_toml;
-use crate::scenario::form::Repro;
-use crate::scenario::library::{FOLDER, Library, resolve_with_warnings};
-use crate::scenario::load::{Loaded, load_file};
-use crate::scenario::model::Scenario;
-use crate::scenario::problem::LoadError;
-use crate::scenario::schema;
-use crate::sweep::job_log::inert;
+use crate::options::Global;
+use crate::terminal::{self, invocation, quoted, say};
+use crate::try_scenario::{self, TryArgs};
+use crate::units;
+use crate::which::several;
 
 /// What to do with scenarios.
 #[derive(Clone, Debug, Subcommand)]
@@ -340,7 +340,7 @@ const DEEPEST: usize = 4;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::load::parse;
+    use synod_scenario::load::parse;
 
     #[test]
     fn the_scaffold_is_a_scenario() {

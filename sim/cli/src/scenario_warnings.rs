@@ -1,8 +1,9 @@
 //! Prints the scenario warnings of a command that runs scenarios.
 
-use crate::cli::terminal::{invocation, warn};
-use crate::sweep::settings::Settings;
-use crate::sweep::shelf;
+use synod_sweep::settings::Settings;
+use synod_sweep::shelf;
+
+use crate::terminal::{invocation, warn};
 
 /// One `--set` can cause a warning in every scenario of the library.
 const SHOWN_MAX: usize = 10;

@@ -1,12 +1,12 @@
 //! `synod schema`: the JSON Schemas of what Synod writes, and of the scenarios that it reads.
 
 use clap::{Args, ValueEnum};
+use synod_core::glossary::names;
 use synod_reports::schema::{EVENTS, RESULTS, SUMMARY};
+use synod_scenario::schema;
 
-use crate::cli::exit;
-use crate::cli::terminal::print;
-use crate::glossary::names;
-use crate::scenario::schema;
+use crate::exit;
+use crate::terminal::print;
 
 /// Arguments of `schema`.
 #[derive(Args, Clone, Copy, Debug)]

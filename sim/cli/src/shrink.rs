@@ -6,19 +6,19 @@ use std::time::{Duration, Instant};
 use clap::Args;
 use serde_json::json;
 use synod_reports::table::grouped;
+use synod_scenario::plan::Plan;
+use synod_sweep::cost::cpu_of_this;
+use synod_sweep::file::put;
+use synod_sweep::outputs::OutputGuard;
+use synod_sweep::shrink::edits::pieces;
+use synod_sweep::shrink::search::{Shrunk, shrink};
+use synod_sweep::smaller::case_of;
 
-use crate::cli::exit;
-use crate::cli::options::{Format, Global, RunOptions, jobs};
-use crate::cli::terminal::{self, fail, invocation, print, quoted, say};
-use crate::cli::units;
-use crate::cli::which::{Failing, Which};
-use crate::plan::Plan;
-use crate::shrink::edits::pieces;
-use crate::shrink::search::{Shrunk, shrink};
-use crate::sweep::cost::cpu_of_this;
-use crate::sweep::file::put;
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::smaller::case_of;
+use crate::exit;
+use crate::options::{Format, Global, RunOptions, jobs};
+use crate::terminal::{self, fail, invocation, print, quoted, say};
+use crate::units;
+use crate::which::{Failing, Which};
 
 /// Arguments of `shrink`.
 #[derive(Args, Clone, Debug)]
@@ -214,13 +214,13 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::cli::{Cli, Command};
+    use crate::{Cli, Command};
 
     fn status(words: &[&str]) -> u8 {
         let cli = Cli::try_parse_from(words).expect("they are right");
         match cli.command {
             Command::Shrink(arguments) => run(&arguments, &cli.global),
-            Command::Replay(arguments) => crate::cli::replay::run(&arguments, &cli.global),
+            Command::Replay(arguments) => crate::replay::run(&arguments, &cli.global),
             other => panic!("{other:?}"),
         }
     }

@@ -12,15 +12,15 @@ use synod_reports::summary::{Ending, Failure, Summary};
 use synod_reports::table::count;
 use synod_reports::tally::EXPECTED_FAILURE;
 use synod_reports::{github, markdown, text};
+use synod_scenario::library::cell_of;
+use synod_sweep::file::put;
+use synod_sweep::folder::{PAGE, RunInfo, SHRUNK, of_failure};
+use synod_sweep::outputs::OutputGuard;
+use synod_sweep::shrinking::Became;
 
-use crate::cli::options::Global;
-use crate::cli::terminal::{invocation, print, quoted, say, workflow_command};
-use crate::cli::which::options_of;
-use crate::scenario::library::cell_of;
-use crate::sweep::file::put;
-use crate::sweep::folder::{PAGE, RunInfo, SHRUNK, of_failure};
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::shrinking::Became;
+use crate::options::Global;
+use crate::terminal::{invocation, print, quoted, say, workflow_command};
+use crate::which::options_of;
 
 /// With `-v`, so many pairs of faults that never met are named; `summary.md` has all of them.
 const PAIRS_SHOWN: usize = 12;
@@ -195,8 +195,8 @@ pub(super) fn report_to_github(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sweep::fake::{Behaviour, info, sweep_into};
-    use crate::sweep::seeds::Seeds;
+    use synod_sweep::fake::{Behaviour, info, sweep_into};
+    use synod_sweep::seeds::Seeds;
 
     #[test]
     fn a_run_to_paste_has_its_options() {

@@ -10,34 +10,35 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 use indicatif::ProgressBar;
+use synod_check::trace::logged::LOG_TARGET;
+use synod_check::verdict::PANIC;
+use synod_core::run;
 use synod_reports::junit::Part;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Failure, Summary};
+use synod_sweep::build;
+use synod_sweep::calendar;
+use synod_sweep::coordinator::{self, Audience, Conduct, Outcome};
+use synod_sweep::folder::{self, Folder, JUNIT, RunInfo};
+use synod_sweep::known;
+use synod_sweep::old;
+use synod_sweep::outputs::{OutputGuard, resolve};
+use synod_sweep::pool::Pool;
+use synod_sweep::results::results;
+use synod_sweep::roster::Roster;
+use synod_sweep::seeds::{Seeds, SeedsArgument, Shard};
+use synod_sweep::shelf;
+use synod_sweep::shrinking::shrink_failures;
 
-use crate::build;
-use crate::cli::options::{Format, Global, RunOptions, WorkOptions};
-use crate::cli::profile::Profile;
-use crate::cli::scenario_warnings::warn_about_scenarios;
-use crate::cli::summary::{
+use crate::options::{Format, Global, RunOptions, WorkOptions};
+use crate::profile::Profile;
+use crate::scenario_warnings::warn_about_scenarios;
+use crate::summary::{
     again, check_step_summary, print_summary, say_how_to_repeat, tell_github, write_junit_of,
 };
-use crate::cli::terminal::{self, fail, invocation, print, quoted, say, warn};
-use crate::cli::track::TrackOptions;
-use crate::cli::{exit, units};
-use crate::run;
-use crate::sweep::calendar;
-use crate::sweep::coordinator::{self, Audience, Conduct, Outcome};
-use crate::sweep::folder::{self, Folder, JUNIT, RunInfo};
-use crate::sweep::known;
-use crate::sweep::old;
-use crate::sweep::outputs::{OutputGuard, resolve};
-use crate::sweep::pool::Pool;
-use crate::sweep::results::results;
-use crate::sweep::roster::Roster;
-use crate::sweep::seeds::{Seeds, SeedsArgument, Shard};
-use crate::sweep::shelf;
-use crate::sweep::shrinking::shrink_failures;
-use crate::verdict::PANIC;
+use crate::terminal::{self, fail, invocation, print, quoted, say, warn};
+use crate::track::TrackOptions;
+use crate::{exit, units};
 
 /// Arguments of `sweep`.
 #[derive(Args, Clone, Debug)]
@@ -358,7 +359,7 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
         // What is swept may be of an old sweep.
         let keep = info.given_in(runs).map_or(arguments.keep_runs, |_| 0);
         for gone in old::prune(runs, keep) {
-            tracing::info!("removed {}, an old sweep", gone.display());
+            tracing::info!(target: LOG_TARGET, "removed {}, an old sweep", gone.display());
         }
     }
     let again = again(&info, &path);
@@ -373,7 +374,7 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
     if is_tonight && arguments.resume.is_none() && !global.quiet {
         say(&format!("{}; its base is the day in UTC", info.title()));
     }
-    tracing::info!(
+    tracing::info!(target: LOG_TARGET,
         "{}: {size} runs by {} workers, results in {}",
         info.title(),
         arguments.work.jobs(),
@@ -470,7 +471,7 @@ impl Audience for Watching {
         let record = &line.record;
         if record.verdict.is_failure() {
             self.bar.suspend(|| {
-                tracing::info!(
+                tracing::info!(target: LOG_TARGET,
                     "{} seed {}: {} `{}`",
                     record.scenario,
                     record.seed,

@@ -7,16 +7,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use synod_check::trace::logged::LOG_TARGET;
+use synod_check::trace::logged::Logged;
+use synod_sweep::job_log::inert;
+use synod_sweep::pool::Broken;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
-use crate::cli::exit;
-use crate::cli::options::{Color, Global};
-use crate::sweep::job_log::inert;
-use crate::sweep::pool::Broken;
-use crate::trace::logged::Logged;
+use crate::exit;
+use crate::options::{Color, Global};
 
 /// Sets colours and diagnostics up.
 pub fn set_up(global: &Global) {
@@ -33,7 +34,7 @@ pub fn set_up(global: &Global) {
         (false, _) => "debug",
     };
     // What an engine logs is for the story of its run.
-    let own = format!("synod_sim={level}");
+    let own = format!("{LOG_TARGET}={level}");
     let filter = EnvFilter::try_from_env("SYNOD_LOG").unwrap_or_else(|_| EnvFilter::new(own));
     let colours = anstream::AutoStream::choice(&std::io::stderr()) != anstream::ColorChoice::Never;
     // A second call, as in tests, keeps the first subscriber.
@@ -165,7 +166,7 @@ pub fn interrupts() -> Arc<AtomicBool> {
             }
         };
         if let Err(error) = ctrlc::set_handler(handler) {
-            tracing::debug!("Ctrl-C will end this without a summary: {error}");
+            tracing::debug!(target: LOG_TARGET, "Ctrl-C will end this without a summary: {error}");
         }
         flag
     });

@@ -1,42 +1,19 @@
 //! Scenarios as tests of any crate: `cargo test` runs some seeds of one, and fails with the card of the
 //! first run that does not pass.
-//!
-//! ```no_run
-//! synod_sim::test!(stale_reads, "safety/stale-read", seeds = 0..50);
-//! synod_sim::test!(my_own, "tests/my-own.toml", seeds = 0..20, set = ["network.loss=5%"]);
-//! ```
 
 use std::ops::Range;
 use std::path::Path;
 
-use crate::cli::card::card;
-use crate::cli::exit;
-use crate::cli::terminal::quoted;
-use crate::cli::which::options_of;
-use crate::subject::catalog;
-use crate::subject::process::Subject;
-use crate::sweep::job::{Report, execute};
-use crate::sweep::settings::{Item, Keep, Settings, Target};
-use crate::sweep::shelf;
+use synod_adapter::catalog;
+use synod_adapter::process::Subject;
+use synod_sweep::job::{Report, execute};
+use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::shelf;
 
-/// A test of some seeds of a scenario: its name, the scenario's name in the library or its file from
-/// the crate's folder on (which ends with `.toml`), and the seeds. Then, if wanted, `subject = NAME`
-/// (or `subject = &MyEngine`), `bug = NAME` and `set = [KEY=VALUE, ...]`, in this order.
-#[macro_export]
-macro_rules! test {
-    ($name:ident, $scenario:expr, seeds = $seeds:expr
-     $(, subject = $subject:expr)? $(, bug = $bug:expr)? $(, set = $set:expr)? $(,)?) => {
-        #[test]
-        fn $name() {
-            #[allow(unused_mut, reason = "some tests set nothing")]
-            let mut settings = $crate::sweep::settings::Settings::default();
-            $( settings.subject = Some($crate::testing::Tested::name($subject)); )?
-            $( settings.bug = Some(::std::string::String::from($bug)); )?
-            $( settings.set = $set.into_iter().map(::std::string::String::from).collect(); )?
-            $crate::testing::passes(env!("CARGO_MANIFEST_DIR"), $scenario, $seeds, settings);
-        }
-    };
-}
+use crate::card::card;
+use crate::exit;
+use crate::terminal::quoted;
+use crate::which::options_of;
 
 /// What a test is of: an engine, or the name of one that is built in.
 pub trait Tested {
@@ -72,7 +49,7 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
     };
     settings.scenarios = vec![name.clone()];
     if let Err(message) = tried(&name, seeds, &settings) {
-        panic!("{}", crate::sweep::job_log::inert(&message));
+        panic!("{}", synod_sweep::job_log::inert(&message));
     }
 }
 

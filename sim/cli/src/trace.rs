@@ -4,19 +4,19 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use synod_check::trace::tale::{Depth, text_of};
 use synod_reports::page::perfetto::perfetto;
+use synod_sweep::file::put;
+use synod_sweep::job::Report;
+use synod_sweep::outputs::OutputGuard;
+use synod_sweep::page::run::ROWS;
+use synod_sweep::settings::Keep;
 
-use crate::cli::exit;
-use crate::cli::options::{Global, RunOptions, WorkOptions};
-use crate::cli::replay::{Replayed, judged, replayed};
-use crate::cli::terminal::{fail, print, say};
-use crate::cli::which::Which;
-use crate::page::run::ROWS;
-use crate::sweep::file::put;
-use crate::sweep::job::Report;
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::settings::Keep;
-use crate::trace::tale::{Depth, text_of};
+use crate::exit;
+use crate::options::{Global, RunOptions, WorkOptions};
+use crate::replay::{Replayed, judged, replayed};
+use crate::terminal::{fail, print, say};
+use crate::which::Which;
 
 /// So many messages and happenings go into a trace for Perfetto.
 const PERFETTO_ROWS: usize = 200_000;
@@ -144,7 +144,7 @@ mod tests {
             .chain([form])
             .chain(options.iter().copied());
         let out_option = [OsString::from("--out"), out.clone().into_os_string()];
-        let status = crate::cli::main(arguments.map(OsString::from).chain(out_option));
+        let status = crate::main(arguments.map(OsString::from).chain(out_option));
         (status, std::fs::read_to_string(out).unwrap_or_default())
     }
 

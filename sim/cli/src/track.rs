@@ -5,17 +5,17 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::Args;
+use synod_adapter::catalog;
+use synod_adapter::process::Subject;
 use synod_reports::summary::Summary;
 use synod_reports::track::Mark;
+use synod_sweep::build;
+use synod_sweep::file::put;
+use synod_sweep::folder::RunInfo;
+use synod_sweep::outputs::OutputGuard;
 
-use crate::build;
-use crate::cli::units;
-use crate::cli::which::options_of;
-use crate::subject::catalog;
-use crate::subject::process::Subject;
-use crate::sweep::file::put;
-use crate::sweep::folder::RunInfo;
-use crate::sweep::outputs::OutputGuard;
+use crate::units;
+use crate::which::options_of;
 
 /// Where it is kept.
 #[derive(Args, Clone, Debug)]
@@ -70,7 +70,7 @@ impl TrackOptions {
 /// is checked out in this folder. Where there is none, each build counts as a commit.
 fn commit(guests: &[&dyn Subject], folder: &Path) -> String {
     let commit = if guests.is_empty() {
-        (build::COMMIT != "unknown").then(|| build::COMMIT.to_owned())
+        (build::info().commit != "unknown").then(|| build::info().commit.to_owned())
     } else {
         // A package inside somebody else's repository must not claim that one's commit.
         git(folder, "ls-files --error-unmatch .").and(git(folder, "rev-parse --short=12 HEAD"))
@@ -131,9 +131,9 @@ mod tests {
     use synod_reports::pace::Pace;
     use synod_reports::record::Costs;
 
-    use crate::subject::abd::Abd;
-    use crate::sweep::fake::info;
-    use crate::sweep::seeds::Seeds;
+    use synod_builtin::abd::Abd;
+    use synod_sweep::fake::info;
+    use synod_sweep::seeds::Seeds;
 
     #[test]
     fn other_scenarios_are_another_sweep_though_they_are_as_many() {

@@ -8,14 +8,14 @@ use synod_reports::precedes::Precedes;
 use synod_reports::summary::{Cost, Failure};
 use synod_reports::tally::Tally;
 use synod_reports::triage::{Issue, Sweep, issue};
+use synod_sweep::folder::{self, SHRUNK, of_failure, read_info};
+use synod_sweep::outputs::OutputGuard;
+use synod_sweep::results::results;
 
-use crate::cli::exit;
-use crate::cli::options::{Format, document};
-use crate::cli::terminal::{fail, print, quoted};
-use crate::cli::which::options_of;
-use crate::sweep::folder::{self, SHRUNK, of_failure, read_info};
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::results::results;
+use crate::exit;
+use crate::options::{Format, document};
+use crate::terminal::{fail, print, quoted};
+use crate::which::options_of;
 
 /// Arguments of `triage`.
 #[derive(Args, Clone, Debug)]
@@ -129,8 +129,8 @@ mod tests {
     use synod_reports::summary::Demand;
 
     use super::*;
-    use crate::sweep::fake::{Behaviour, info, read_results, sweep_into};
-    use crate::sweep::seeds::Seeds;
+    use synod_sweep::fake::{Behaviour, info, read_results, sweep_into};
+    use synod_sweep::seeds::Seeds;
 
     #[test]
     fn each_failure_of_a_sweep_is_an_issue() {

@@ -3,24 +3,24 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use synod_adapter::catalog;
 use synod_reports::FaultEntry;
 use synod_reports::table::{self, count, grouped};
+use synod_sweep::bug_card::{bugs, unknown};
+use synod_sweep::pool::{Broken, Place};
+use synod_sweep::seeds::{Seeds, SeedsArgument};
+use synod_sweep::settings::{Settings, Target};
+use synod_sweep::shelf;
+use synod_sweep::source::{self, Selection};
+use synod_sweep::trials::Trials;
+use synod_sweep::tryout::{Plan, Tryout, tryout};
 
-use crate::cli::exit;
-use crate::cli::options::{Format, Global, WorkOptions, document, length};
-use crate::cli::scenario_warnings::warn_about_scenarios;
-use crate::cli::terminal::{self, fail, invocation, print, quoted, warn};
-use crate::cli::units;
-use crate::cli::which::several;
-use crate::subject::bug_card::{bugs, unknown};
-use crate::subject::catalog;
-use crate::sweep::pool::{Broken, Place};
-use crate::sweep::seeds::{Seeds, SeedsArgument};
-use crate::sweep::settings::{Settings, Target};
-use crate::sweep::shelf;
-use crate::sweep::source::{self, Selection};
-use crate::sweep::trials::Trials;
-use crate::sweep::tryout::{Plan, Tryout, tryout};
+use crate::exit;
+use crate::options::{Format, Global, WorkOptions, document, length};
+use crate::scenario_warnings::warn_about_scenarios;
+use crate::terminal::{self, fail, invocation, print, quoted, warn};
+use crate::units;
+use crate::which::several;
 
 /// What `--bugs` says when nothing is said.
 const ALL: &str = "all";

@@ -1,12 +1,11 @@
-//! Durations, percentages and counts in flags, in the grammar of [scenario files](crate::scenario::units).
+//! Durations, percentages and counts in flags, in the grammar of [scenario files](synod_scenario::units).
 
 use std::num::NonZero;
 use std::ops::{Bound, RangeBounds};
 use std::time::Duration;
 
 use clap::builder::TypedValueParser;
-
-use crate::scenario::units::{Count, Rate, Time, parse, parse_unbounded};
+use synod_scenario::units::{Count, Rate, Time, parse, parse_unbounded};
 
 /// Reads a positive duration such as `10m`, `1.5s`, `1h30m` or `500 ms`.
 ///
@@ -136,10 +135,10 @@ mod tests {
     }
 
     /// Loads a scenario with `key` set to `text`, and draws its plan.
-    fn plan_with(key: &str, text: &str) -> crate::plan::Plan {
+    fn plan_with(key: &str, text: &str) -> synod_scenario::plan::Plan {
         let file = format!("format = 1\ntitle = 't'\nwhy = 'w'\n{key} = '{text}'\n[workload]\n");
-        let scenario = crate::scenario::load::parse("x", &file, &[], &crate::glossary::names());
-        crate::plan::draw::draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 0)
+        let scenario = synod_scenario::load::parse("x", &file, &[], &synod_core::glossary::names());
+        synod_scenario::plan::draw::draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 0)
     }
 
     #[test]

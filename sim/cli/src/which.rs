@@ -4,25 +4,25 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use synod_check::verdict::DETERMINISM;
+use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
+use synod_core::run::{RunSpec, run};
 use synod_reports::record::{NO_DIGEST, RunRecord};
+use synod_scenario::library::cell_of;
+use synod_scenario::plan::length;
+use synod_sweep::folder::REPRO;
+use synod_sweep::job::{origin_of, spec_of};
+use synod_sweep::memory;
+use synod_sweep::settings::{Settings, Target};
+use synod_sweep::shelf;
+use synod_sweep::shrink::case::Goal;
+use synod_sweep::source::{Origin, Selection, Source};
 
-use crate::cli::exit;
-use crate::cli::options::{RunOptions, jobs};
-use crate::cli::scenario_warnings::warn_about_scenarios;
-use crate::cli::terminal::{fail, quoted, say};
-use crate::cli::units;
-use crate::plan::length;
-use crate::run::{RunSpec, run};
-use crate::scenario::library::cell_of;
-use crate::shrink::case::Goal;
-use crate::sweep::folder::REPRO;
-use crate::sweep::job::{origin_of, spec_of};
-use crate::sweep::lost::{CRASH, HANG, OUT_OF_MEMORY};
-use crate::sweep::memory;
-use crate::sweep::settings::{Settings, Target};
-use crate::sweep::shelf;
-use crate::sweep::source::{Origin, Selection, Source};
-use crate::verdict::DETERMINISM;
+use crate::exit;
+use crate::options::{RunOptions, jobs};
+use crate::scenario_warnings::warn_about_scenarios;
+use crate::terminal::{fail, quoted, say};
+use crate::units;
 
 /// A run.
 #[derive(Args, Clone, Debug)]

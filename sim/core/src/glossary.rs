@@ -1,16 +1,16 @@
 //! Every name that a scenario may use, from the one place that defines it.
 
+use synod_adapter::catalog::{self, default_subject};
+use synod_adapter::process::Subject;
+use synod_check::verdict::HARNESS;
+use synod_check::verdict::undecided::Undecided;
+use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
+use synod_check::verdict::{DETERMINISM, PORT};
 use synod_reports::record::Verdict;
 use synod_reports::tally::EXPECTED_FAILURE;
+use synod_scenario::names::{Names, SubjectNames};
 
 use crate::run::checks;
-use crate::scenario::names::{Names, SubjectNames};
-use crate::subject::catalog::{self, default_subject, engine_of_the_library};
-use crate::subject::process::Subject;
-use crate::sweep::endings::HARNESS;
-use crate::sweep::lost::{CRASH, HANG, OUT_OF_MEMORY};
-use crate::verdict::undecided::Undecided;
-use crate::verdict::{DETERMINISM, PORT};
 use crate::world::tally::Milestone;
 
 /// What runs end by that is no check of theirs, those that say nothing apart. A class of failures
@@ -44,7 +44,7 @@ pub fn names() -> Names {
         failures: checks().chain(classes).collect(),
         endings: ENDINGS.into_iter().chain(undecided).collect(),
         subjects,
-        files: engine_of_the_library().files(),
+        files: library_subject().map_or(&[], Subject::files),
     }
 }
 
@@ -56,4 +56,10 @@ fn subject(subject: &dyn Subject) -> SubjectNames {
         bugs: subject.bugs().iter().map(|card| card.name).collect(),
         own: subject.settings(),
     }
+}
+
+/// The engine that the built-in scenarios are written for.
+#[must_use]
+pub fn library_subject() -> Option<&'static dyn Subject> {
+    catalog::find(synod_scenario::embedded::subject()?)
 }

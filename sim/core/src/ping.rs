@@ -3,14 +3,13 @@
 
 use std::sync::Arc;
 
-use synod_port::files::{Bytes, FileName};
-
-use crate::history::operation::Call;
-use crate::ids::Node;
-use crate::subject::process::{
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{
     Answer, Dialect, Input, Now, Output, Process, Session, Setup, Subject,
 };
-use crate::trace::event::Fact;
+use synod_linearizability::history::operation::Call;
+use synod_port::files::{Bytes, FileName};
 
 /// The subject: every host keeps one ping under way to every other one, and pings again when all
 /// has been silent for a heartbeat.
@@ -51,12 +50,7 @@ impl Process for Host {
                 Some(1) => self.send(2, from, out),
                 _ => self.send(1, from, out),
             },
-            Input::Request { .. }
-            | Input::Disk { .. }
-            | Input::Connected { .. }
-            | Input::Disconnected { .. }
-            | Input::Campaign
-            | Input::Snapshot => {}
+            _ => {}
         }
         self.deadline = now.mono + self.patience;
     }

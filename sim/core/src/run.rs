@@ -9,42 +9,41 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use synod_reports::fingerprint::BEYOND_CONTRACT;
-use synod_reports::record::{RunRecord, Verdict};
-
-use crate::check::answers::Answers;
-use crate::check::before_durable::BeforeDurable;
-use crate::check::checker::Checker;
-use crate::check::convergence::Convergence;
-use crate::check::jury::{
-    CLOSING_AUDIT, CONTRACT, EXPECTATION, FENCING_AUDIT, FILE_LEAK, Jury, LAST_QUORUM_AUDIT,
-    OF_THE_RUN, RECOVERY_TIME, UNEXPLAINED_HALT,
-};
-use crate::check::prefix::Prefix;
-use crate::check::proposals::Proposals;
-pub use crate::check::suite::Checks;
-use crate::check::suite::Suite;
-use crate::choices::overrides::Override;
-use crate::choices::priorities::Priorities;
-use crate::choices::{Branch, Choices, Seeded, Strategy};
-use crate::ids::FaultNumber;
-use crate::panics::caught;
-use crate::plan::Plan;
-use crate::subject::catalog::{self, default_subject};
-use crate::subject::contract::short_of;
-use crate::subject::declared::impossible;
-use crate::subject::process::{CLUSTER, Facts, ProbeLevel, Setup, Subject};
-use crate::time::Instant;
-use crate::trace::logged;
-use crate::trace::recorder::Recorder;
-use crate::trace::spacetime::Spacetime;
-use crate::trace::tale::{Line, Teller};
-use crate::verdict::court::Court;
-use crate::verdict::undecided::Undecided;
-use crate::verdict::{DETERMINISM, Failure, Judge, PORT};
 use crate::world::bookmark::Expecting;
 use crate::world::tally::Milestone;
 use crate::world::world::World;
+use synod_adapter::catalog::{self, default_subject};
+use synod_adapter::contract::short_of;
+use synod_adapter::declared::impossible;
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::process::{CLUSTER, Facts, ProbeLevel, Setup, Subject};
+use synod_adapter::time::Instant;
+use synod_check::checkers::answers::Answers;
+use synod_check::checkers::before_durable::BeforeDurable;
+use synod_check::checkers::checker::Checker;
+use synod_check::checkers::convergence::Convergence;
+use synod_check::checkers::jury::{
+    CLOSING_AUDIT, CONTRACT, EXPECTATION, FENCING_AUDIT, FILE_LEAK, Jury, LAST_QUORUM_AUDIT,
+    OF_THE_RUN, RECOVERY_TIME, UNEXPLAINED_HALT,
+};
+use synod_check::checkers::prefix::Prefix;
+use synod_check::checkers::proposals::Proposals;
+pub use synod_check::checkers::suite::Checks;
+use synod_check::checkers::suite::Suite;
+use synod_check::panics::caught;
+use synod_check::trace::logged;
+use synod_check::trace::recorder::Recorder;
+use synod_check::trace::spacetime::Spacetime;
+use synod_check::trace::tale::{Line, Teller};
+use synod_check::verdict::court::Court;
+use synod_check::verdict::undecided::Undecided;
+use synod_check::verdict::{DETERMINISM, Failure, Judge, PORT};
+use synod_reports::fingerprint::BEYOND_CONTRACT;
+use synod_reports::record::{RunRecord, Verdict};
+use synod_scenario::choices::overrides::Override;
+use synod_scenario::choices::priorities::Priorities;
+use synod_scenario::choices::{Branch, Choices, Seeded, Strategy};
+use synod_scenario::plan::Plan;
 
 mod branches;
 mod chaos;
@@ -117,7 +116,7 @@ impl RunSpec {
     }
 
     /// What its processes are started with.
-    pub(crate) fn setup(&self) -> Setup {
+    pub fn setup(&self) -> Setup {
         Setup {
             cluster: CLUSTER,
             replicas: self.plan.cluster.replicas,
@@ -135,7 +134,7 @@ impl RunSpec {
     }
 
     /// The plan as this subject is run by it: with its patience, and one of its quorums in the core.
-    pub(crate) fn plan_for(&self, subject: &dyn Subject) -> Plan {
+    pub fn plan_for(&self, subject: &dyn Subject) -> Plan {
         let mut plan = self.plan.patient(self.patience_for(subject));
         plan.heal_too(short_of(&subject.quorums(&self.setup()), &plan.heal.core));
         plan
@@ -206,7 +205,7 @@ pub fn run(spec: &RunSpec) -> RunOutcome {
 }
 
 /// As [`run`], and stores in `effects` how often each fault of the plan took effect.
-pub(crate) fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) -> RunOutcome {
+pub fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) -> RunOutcome {
     let Some(subject) = catalog::find(&spec.subject) else {
         let message = format!("there is no subject {:?}", spec.subject);
         let failure = Failure::undecided(Undecided::Subject, message);
@@ -537,6 +536,8 @@ mod looked;
 mod overridden;
 #[cfg(test)]
 mod past_budget;
+#[cfg(test)]
+mod recorded;
 #[cfg(test)]
 mod script_order;
 #[cfg(test)]

@@ -6,7 +6,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use crate::ids::Node;
+use synod_adapter::ids::Node;
 
 /// The number of the step that is being taken, and 0 between two; its replica in the lowest byte.
 static STEP: AtomicU64 = AtomicU64::new(0);

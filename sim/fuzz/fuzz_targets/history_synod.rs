@@ -3,12 +3,12 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use synod_sim::check::linearizability::answer::explain;
-use synod_sim::check::linearizability::check::{Verdict, check};
-use synod_sim::check::linearizability::budget::Budget;
+use synod_linearizability::checker::answer::explain;
+use synod_linearizability::checker::check::{Verdict, check};
+use synod_linearizability::checker::budget::Budget;
 use synod_reports::page::html::html;
-use synod_sim::history::input::{Format, Model, read};
-use synod_sim::page::history::of_history;
+use synod_linearizability::history::input::{Format, Model, read};
+use synod_sweep::page::history::of_history;
 
 fuzz_target!(|bytes: &[u8]| {
     let budget = Budget { steps: 50_000, bytes: 1 << 18 };

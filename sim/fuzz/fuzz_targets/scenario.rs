@@ -4,10 +4,11 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use synod_sim::glossary::names;
-use synod_sim::plan::draw::draw;
-use synod_sim::plan::pin::to_toml;
-use synod_sim::scenario::load::parse;
+use synod_sim as _;
+use synod_core::glossary::names;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::to_toml;
+use synod_scenario::load::parse;
 
 fuzz_target!(|text: &str| {
     let names = names();

@@ -3,12 +3,12 @@
 
 use serde::Deserialize;
 
-use crate::scenario::fault::Until;
-use crate::scenario::fault_form::{all, certain, form, some_delay};
-use crate::scenario::kinds::Kinds;
-use crate::scenario::select::Select;
-use crate::scenario::units::{Count, Rate, Time};
-use crate::scenario::value::{Choice, Ranged};
+use crate::fault::Until;
+use crate::fault_form::{all, certain, form, some_delay};
+use crate::kinds::Kinds;
+use crate::select::Select;
+use crate::units::{Count, Rate, Time};
+use crate::value::{Choice, Ranged};
 
 /// Which messages a verb means, as it stands in a file.
 #[derive(Clone, Copy, Debug)]

@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
-use crate::history::operation::{Action, Call, Text};
-use crate::scenario::asking::{ExpectForm, InvokeForm, LagForm};
-use crate::scenario::model::{Condition, Expect, Invoke};
-use crate::scenario::select::{CLIENTS_MAX, Select, client};
-use crate::scenario::steps::{Cast, Extent};
-use crate::scenario::units::Count;
-use crate::scenario::value::Ranged;
+use synod_linearizability::history::operation::{Action, Call, Text};
+
+use crate::asking::{ExpectForm, InvokeForm, LagForm};
+use crate::model::{Condition, Expect, Invoke};
+use crate::select::{CLIENTS_MAX, Select, client};
+use crate::steps::{Cast, Extent};
+use crate::units::Count;
+use crate::value::Ranged;
 
 type ConditionOf = fn(Select) -> Condition;
 
@@ -128,7 +129,7 @@ impl Cast<'_> {
                 return None;
             }
             _ => {
-                let meant = crate::scenario::value::nearest(&op, Action::KINDS.into_iter())
+                let meant = crate::value::nearest(&op, Action::KINDS.into_iter())
                     .map_or(String::new(), |op| format!("did you mean `{op}`? "));
                 self.wrong(
                     self.source.find(place.clone(), &op),

@@ -7,10 +7,10 @@ use serde::Deserialize;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::scenario::fault_form::form;
-use crate::scenario::select::{Replica, Select};
-use crate::scenario::units::{Count, Time, Wrong};
-use crate::scenario::value::Ranged;
+use crate::fault_form::form;
+use crate::select::{Replica, Select};
+use crate::units::{Count, Time, Wrong};
+use crate::value::Ranged;
 
 form!(
     /// `invoke`.

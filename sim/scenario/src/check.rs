@@ -3,21 +3,21 @@
 
 use std::collections::BTreeSet;
 
+use synod_adapter::ids::FaultNumber;
 use toml::Spanned;
 
-use crate::ids::FaultNumber;
-use crate::scenario::form::{Core, FileForm, Maybe};
-use crate::scenario::lint;
-use crate::scenario::model::{Scenario, Verb, is_unlimited};
-use crate::scenario::overrides;
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::select::Select;
-use crate::scenario::steps::{Cast, Extent};
-use crate::scenario::units::{Count, Time, show};
-use crate::scenario::value::{PerReplica, Ranged};
-use crate::scenario::workload::{self, OPERATIONS_MAX};
+use crate::form::{Core, FileForm, Maybe};
+use crate::lint;
+use crate::model::{Scenario, Verb, is_unlimited};
+use crate::overrides;
+use crate::problem::{Problem, Source};
+use crate::select::Select;
+use crate::steps::{Cast, Extent};
+use crate::units::{Count, Time, show};
+use crate::value::{PerReplica, Ranged};
+use crate::workload::{self, OPERATIONS_MAX};
 
-pub use crate::scenario::constants::{EVENTS, SEGMENT_UNIT};
+pub use crate::constants::{EVENTS, SEGMENT_UNIT};
 
 /// The heartbeat when a scenario names none, in nanoseconds; less where the election timeout is
 /// short.

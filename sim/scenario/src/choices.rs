@@ -19,9 +19,8 @@ use std::collections::BTreeMap;
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
-
-use crate::ids::FaultNumber;
-use crate::time::Span;
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::time::Span;
 
 /// What is being decided. A topic is one decision: two that share one would move each other.
 ///
@@ -394,7 +393,8 @@ impl Seeded {
 
     /// The next word of a label's stream.
     #[inline]
-    fn word(&mut self, label: Label) -> u64 {
+    #[doc(hidden)]
+    pub fn word(&mut self, label: Label) -> u64 {
         if label.topic >= Topic::FIRST_RARE {
             return self.rare_word(label);
         }
@@ -459,9 +459,6 @@ impl Choices for Seeded {
         Box::new(self.salted(salt))
     }
 }
-
-#[cfg(test)]
-pub(crate) mod recorded;
 
 #[cfg(test)]
 mod tests {

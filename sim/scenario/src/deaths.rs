@@ -3,10 +3,10 @@
 
 use std::ops::Range;
 
-use crate::scenario::fault::Boundary;
-use crate::scenario::fault_form::WhenForm;
-use crate::scenario::steps::Cast;
-use crate::scenario::value::Choice;
+use crate::fault::Boundary;
+use crate::fault_form::WhenForm;
+use crate::steps::Cast;
+use crate::value::Choice;
 
 const WHEN: &str = "write when = { sends = \"accepted\" }, when = { between = [\"write\", \"sync\"], \
                     file = \"log\" }, when = { disk = \"rename\" }, or when = { moment = \"first-ack\" }";

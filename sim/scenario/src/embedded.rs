@@ -1,594 +1,70 @@
-//! The library that is built into the binary. A test holds this list against the folder
-//! `scenarios/`, which `library` is a link to: a published package has its files.
+//! The scenarios that are built into the program.
+//!
+//! They are collected at link time, so that editing a scenario rebuilds only the top crate.
 
-/// Name and text of every scenario, sorted by name.
-pub const FILES: &[(&str, &str)] = &[
-    (
-        "liveness/chained",
-        include_str!("../../library/liveness/chained.toml"),
-    ),
-    (
-        "liveness/chosen-by-the-dead",
-        include_str!("../../library/liveness/chosen-by-the-dead.toml"),
-    ),
-    (
-        "liveness/constrained",
-        include_str!("../../library/liveness/constrained.toml"),
-    ),
-    (
-        "liveness/deaf-candidate",
-        include_str!("../../library/liveness/deaf-candidate.toml"),
-    ),
-    (
-        "liveness/deaf-source",
-        include_str!("../../library/liveness/deaf-source.toml"),
-    ),
-    (
-        "liveness/deposed-leader-returns",
-        include_str!("../../library/liveness/deposed-leader-returns.toml"),
-    ),
-    (
-        "liveness/far-apart",
-        include_str!("../../library/liveness/far-apart.toml"),
-    ),
-    (
-        "liveness/far-behind",
-        include_str!("../../library/liveness/far-behind.toml"),
-    ),
-    (
-        "liveness/flapping-partition",
-        include_str!("../../library/liveness/flapping-partition.toml"),
-    ),
-    (
-        "liveness/hub-of-old-ballots",
-        include_str!("../../library/liveness/hub-of-old-ballots.toml"),
-    ),
-    (
-        "liveness/hung-disk",
-        include_str!("../../library/liveness/hung-disk.toml"),
-    ),
-    (
-        "liveness/hung-disk-hands-over",
-        include_str!("../../library/liveness/hung-disk-hands-over.toml"),
-    ),
-    (
-        "liveness/hung-witness",
-        include_str!("../../library/liveness/hung-witness.toml"),
-    ),
-    (
-        "liveness/lagging-hub",
-        include_str!("../../library/liveness/lagging-hub.toml"),
-    ),
-    (
-        "liveness/many-elections",
-        include_str!("../../library/liveness/many-elections.toml"),
-    ),
-    (
-        "liveness/more-clients-than-sessions",
-        include_str!("../../library/liveness/more-clients-than-sessions.toml"),
-    ),
-    (
-        "liveness/narrow-elections",
-        include_str!("../../library/liveness/narrow-elections.toml"),
-    ),
-    (
-        "liveness/narrow-links",
-        include_str!("../../library/liveness/narrow-links.toml"),
-    ),
-    (
-        "liveness/overload",
-        include_str!("../../library/liveness/overload.toml"),
-    ),
-    (
-        "liveness/overload-slow-syncs",
-        include_str!("../../library/liveness/overload-slow-syncs.toml"),
-    ),
-    (
-        "liveness/quorum-loss",
-        include_str!("../../library/liveness/quorum-loss.toml"),
-    ),
-    (
-        "liveness/slow-disks",
-        include_str!("../../library/liveness/slow-disks.toml"),
-    ),
-    (
-        "liveness/slow-follower",
-        include_str!("../../library/liveness/slow-follower.toml"),
-    ),
-    (
-        "liveness/slow-pages",
-        include_str!("../../library/liveness/slow-pages.toml"),
-    ),
-    (
-        "liveness/slow-promises",
-        include_str!("../../library/liveness/slow-promises.toml"),
-    ),
-    (
-        "liveness/slow-snapshots",
-        include_str!("../../library/liveness/slow-snapshots.toml"),
-    ),
-    (
-        "liveness/slowest-disks",
-        include_str!("../../library/liveness/slowest-disks.toml"),
-    ),
-    (
-        "liveness/snapshots-under-load",
-        include_str!("../../library/liveness/snapshots-under-load.toml"),
-    ),
-    (
-        "negative/primary-copy-partition",
-        include_str!("../../library/negative/primary-copy-partition.toml"),
-    ),
-    (
-        "negative/primary-copy-paused",
-        include_str!("../../library/negative/primary-copy-paused.toml"),
-    ),
-    (
-        "negative/primary-copy-power-loss",
-        include_str!("../../library/negative/primary-copy-power-loss.toml"),
-    ),
-    (
-        "regressions/accepts-fill-a-lagging-disk",
-        include_str!("../../library/regressions/accepts-fill-a-lagging-disk.toml"),
-    ),
-    (
-        "regressions/deposed-leader-commits",
-        include_str!("../../library/regressions/deposed-leader-commits.toml"),
-    ),
-    (
-        "regressions/election-waits-for-slow-source",
-        include_str!("../../library/regressions/election-waits-for-slow-source.toml"),
-    ),
-    (
-        "regressions/elections-fill-the-disk",
-        include_str!("../../library/regressions/elections-fill-the-disk.toml"),
-    ),
-    (
-        "regressions/end-of-a-chain",
-        include_str!("../../library/regressions/end-of-a-chain.toml"),
-    ),
-    (
-        "regressions/file-that-comes-back",
-        include_str!("../../library/regressions/file-that-comes-back.toml"),
-    ),
-    (
-        "regressions/first-part-too-late",
-        include_str!("../../library/regressions/first-part-too-late.toml"),
-    ),
-    (
-        "regressions/header-gone-astray",
-        include_str!("../../library/regressions/header-gone-astray.toml"),
-    ),
-    (
-        "regressions/hung-disk-counts-as-witness",
-        include_str!("../../library/regressions/hung-disk-counts-as-witness.toml"),
-    ),
-    (
-        "regressions/killed-before-it-is-ready",
-        include_str!("../../library/regressions/killed-before-it-is-ready.toml"),
-    ),
-    (
-        "regressions/leader-hears-nobody",
-        include_str!("../../library/regressions/leader-hears-nobody.toml"),
-    ),
-    (
-        "regressions/leaders-resign-in-circles",
-        include_str!("../../library/regressions/leaders-resign-in-circles.toml"),
-    ),
-    (
-        "regressions/links-full-of-repetitions",
-        include_str!("../../library/regressions/links-full-of-repetitions.toml"),
-    ),
-    (
-        "regressions/log-behind-a-repair",
-        include_str!("../../library/regressions/log-behind-a-repair.toml"),
-    ),
-    (
-        "regressions/log-fills-the-disk",
-        include_str!("../../library/regressions/log-fills-the-disk.toml"),
-    ),
-    (
-        "regressions/no-successor-on-slow-disks",
-        include_str!("../../library/regressions/no-successor-on-slow-disks.toml"),
-    ),
-    (
-        "regressions/offers-beside-the-question",
-        include_str!("../../library/regressions/offers-beside-the-question.toml"),
-    ),
-    (
-        "regressions/one-nonce-two-clients",
-        include_str!("../../library/regressions/one-nonce-two-clients.toml"),
-    ),
-    (
-        "regressions/overtaken-candidate",
-        include_str!("../../library/regressions/overtaken-candidate.toml"),
-    ),
-    (
-        "regressions/overtaken-value-waits",
-        include_str!("../../library/regressions/overtaken-value-waits.toml"),
-    ),
-    (
-        "regressions/power-lost-as-a-repair-ends",
-        include_str!("../../library/regressions/power-lost-as-a-repair-ends.toml"),
-    ),
-    (
-        "regressions/promise-under-a-lost-name",
-        include_str!("../../library/regressions/promise-under-a-lost-name.toml"),
-    ),
-    (
-        "regressions/questions-behind-their-answers",
-        include_str!("../../library/regressions/questions-behind-their-answers.toml"),
-    ),
-    (
-        "regressions/quiet-replica-fills-its-disk",
-        include_str!("../../library/regressions/quiet-replica-fills-its-disk.toml"),
-    ),
-    (
-        "regressions/read-errors-condemn-a-log",
-        include_str!("../../library/regressions/read-errors-condemn-a-log.toml"),
-    ),
-    (
-        "regressions/reads-wait-for-recovery",
-        include_str!("../../library/regressions/reads-wait-for-recovery.toml"),
-    ),
-    (
-        "regressions/registrations-without-end",
-        include_str!("../../library/regressions/registrations-without-end.toml"),
-    ),
-    (
-        "regressions/reused-segment-number",
-        include_str!("../../library/regressions/reused-segment-number.toml"),
-    ),
-    (
-        "regressions/snapshot-begun-anew-for-ever",
-        include_str!("../../library/regressions/snapshot-begun-anew-for-ever.toml"),
-    ),
-    (
-        "regressions/snapshot-unknown-to-the-log",
-        include_str!("../../library/regressions/snapshot-unknown-to-the-log.toml"),
-    ),
-    (
-        "regressions/unreadable-file-stays",
-        include_str!("../../library/regressions/unreadable-file-stays.toml"),
-    ),
-    (
-        "regressions/unreadable-snapshot-on-a-full-disk",
-        include_str!("../../library/regressions/unreadable-snapshot-on-a-full-disk.toml"),
-    ),
-    (
-        "regressions/unsynced-vote-of-an-old-boot",
-        include_str!("../../library/regressions/unsynced-vote-of-an-old-boot.toml"),
-    ),
-    (
-        "regressions/unsynced-vote-that-was-given-up",
-        include_str!("../../library/regressions/unsynced-vote-that-was-given-up.toml"),
-    ),
-    (
-        "regressions/window-longer-than-any-timer",
-        include_str!("../../library/regressions/window-longer-than-any-timer.toml"),
-    ),
-    (
-        "safety/all-with-the-old-leader",
-        include_str!("../../library/safety/all-with-the-old-leader.toml"),
-    ),
-    (
-        "safety/any-message-fault-rate",
-        include_str!("../../library/safety/any-message-fault-rate.toml"),
-    ),
-    (
-        "safety/clock-drift",
-        include_str!("../../library/safety/clock-drift.toml"),
-    ),
-    (
-        "safety/clock-jumps",
-        include_str!("../../library/safety/clock-jumps.toml"),
-    ),
-    (
-        "safety/crowded-sessions",
-        include_str!("../../library/safety/crowded-sessions.toml"),
-    ),
-    (
-        "safety/cut-at-the-first-answer",
-        include_str!("../../library/safety/cut-at-the-first-answer.toml"),
-    ),
-    (
-        "safety/cut-at-the-last-vote",
-        include_str!("../../library/safety/cut-at-the-last-vote.toml"),
-    ),
-    (
-        "safety/deposed-leader",
-        include_str!("../../library/safety/deposed-leader.toml"),
-    ),
-    (
-        "safety/dueling-leaders",
-        include_str!("../../library/safety/dueling-leaders.toml"),
-    ),
-    (
-        "safety/duplicate-storm",
-        include_str!("../../library/safety/duplicate-storm.toml"),
-    ),
-    (
-        "safety/filled-holes",
-        include_str!("../../library/safety/filled-holes.toml"),
-    ),
-    (
-        "safety/first-again",
-        include_str!("../../library/safety/first-again.toml"),
-    ),
-    (
-        "safety/half-with-the-old-leader",
-        include_str!("../../library/safety/half-with-the-old-leader.toml"),
-    ),
-    (
-        "safety/handovers",
-        include_str!("../../library/safety/handovers.toml"),
-    ),
-    (
-        "safety/large-values",
-        include_str!("../../library/safety/large-values.toml"),
-    ),
-    (
-        "safety/late-confirmations",
-        include_str!("../../library/safety/late-confirmations.toml"),
-    ),
-    (
-        "safety/late-votes",
-        include_str!("../../library/safety/late-votes.toml"),
-    ),
-    (
-        "safety/lossy-clients",
-        include_str!("../../library/safety/lossy-clients.toml"),
-    ),
-    (
-        "safety/overtaken-candidate",
-        include_str!("../../library/safety/overtaken-candidate.toml"),
-    ),
-    (
-        "safety/paused-leader",
-        include_str!("../../library/safety/paused-leader.toml"),
-    ),
-    (
-        "safety/priority-schedules",
-        include_str!("../../library/safety/priority-schedules.toml"),
-    ),
-    (
-        "safety/promises-held-back",
-        include_str!("../../library/safety/promises-held-back.toml"),
-    ),
-    (
-        "safety/reordering",
-        include_str!("../../library/safety/reordering.toml"),
-    ),
-    (
-        "safety/slow-cpu",
-        include_str!("../../library/safety/slow-cpu.toml"),
-    ),
-    (
-        "safety/small-pages",
-        include_str!("../../library/safety/small-pages.toml"),
-    ),
-    (
-        "safety/split-brain",
-        include_str!("../../library/safety/split-brain.toml"),
-    ),
-    (
-        "safety/stale-read",
-        include_str!("../../library/safety/stale-read.toml"),
-    ),
-    (
-        "safety/stalled-leader-cut-off",
-        include_str!("../../library/safety/stalled-leader-cut-off.toml"),
-    ),
-    (
-        "safety/sticky-readers",
-        include_str!("../../library/safety/sticky-readers.toml"),
-    ),
-    (
-        "safety/tied-rounds",
-        include_str!("../../library/safety/tied-rounds.toml"),
-    ),
-    (
-        "safety/votes-lost-by-kind",
-        include_str!("../../library/safety/votes-lost-by-kind.toml"),
-    ),
-    (
-        "safety/weather-3",
-        include_str!("../../library/safety/weather-3.toml"),
-    ),
-    (
-        "safety/weather-5",
-        include_str!("../../library/safety/weather-5.toml"),
-    ),
-    (
-        "safety/words-of-before-a-restart",
-        include_str!("../../library/safety/words-of-before-a-restart.toml"),
-    ),
-    (
-        "smoke/healthy-3",
-        include_str!("../../library/smoke/healthy-3.toml"),
-    ),
-    (
-        "smoke/healthy-5",
-        include_str!("../../library/smoke/healthy-5.toml"),
-    ),
-    (
-        "storage/any-error-rate",
-        include_str!("../../library/storage/any-error-rate.toml"),
-    ),
-    (
-        "storage/astray-in-a-short-log",
-        include_str!("../../library/storage/astray-in-a-short-log.toml"),
-    ),
-    (
-        "storage/bit-rot",
-        include_str!("../../library/storage/bit-rot.toml"),
-    ),
-    (
-        "storage/crash-loop",
-        include_str!("../../library/storage/crash-loop.toml"),
-    ),
-    (
-        "storage/crash-points",
-        include_str!("../../library/storage/crash-points.toml"),
-    ),
-    (
-        "storage/crash-points-snapshots",
-        include_str!("../../library/storage/crash-points-snapshots.toml"),
-    ),
-    (
-        "storage/crashes-during-repairs",
-        include_str!("../../library/storage/crashes-during-repairs.toml"),
-    ),
-    (
-        "storage/damage-in-weather",
-        include_str!("../../library/storage/damage-in-weather.toml"),
-    ),
-    (
-        "storage/damaged-candidate",
-        include_str!("../../library/storage/damaged-candidate.toml"),
-    ),
-    (
-        "storage/disk-away-in-recovery",
-        include_str!("../../library/storage/disk-away-in-recovery.toml"),
-    ),
-    (
-        "storage/disk-loss",
-        include_str!("../../library/storage/disk-loss.toml"),
-    ),
-    (
-        "storage/failed-sync",
-        include_str!("../../library/storage/failed-sync.toml"),
-    ),
-    (
-        "storage/fetched-snapshot-rots",
-        include_str!("../../library/storage/fetched-snapshot-rots.toml"),
-    ),
-    (
-        "storage/forgotten-log",
-        include_str!("../../library/storage/forgotten-log.toml"),
-    ),
-    (
-        "storage/fruitless-elections",
-        include_str!("../../library/storage/fruitless-elections.toml"),
-    ),
-    (
-        "storage/full-disk",
-        include_str!("../../library/storage/full-disk.toml"),
-    ),
-    (
-        "storage/large-state",
-        include_str!("../../library/storage/large-state.toml"),
-    ),
-    (
-        "storage/last-copy",
-        include_str!("../../library/storage/last-copy.toml"),
-    ),
-    (
-        "storage/late-writes",
-        include_str!("../../library/storage/late-writes.toml"),
-    ),
-    (
-        "storage/latent-errors",
-        include_str!("../../library/storage/latent-errors.toml"),
-    ),
-    (
-        "storage/lone-replica",
-        include_str!("../../library/storage/lone-replica.toml"),
-    ),
-    (
-        "storage/misdirected-write",
-        include_str!("../../library/storage/misdirected-write.toml"),
-    ),
-    (
-        "storage/names-in-flux",
-        include_str!("../../library/storage/names-in-flux.toml"),
-    ),
-    (
-        "storage/past-the-budget",
-        include_str!("../../library/storage/past-the-budget.toml"),
-    ),
-    (
-        "storage/power-loss-everywhere",
-        include_str!("../../library/storage/power-loss-everywhere.toml"),
-    ),
-    (
-        "storage/power-loss-in-recovery",
-        include_str!("../../library/storage/power-loss-in-recovery.toml"),
-    ),
-    (
-        "storage/reads-fail-at-boot",
-        include_str!("../../library/storage/reads-fail-at-boot.toml"),
-    ),
-    (
-        "storage/repair-disturbed",
-        include_str!("../../library/storage/repair-disturbed.toml"),
-    ),
-    (
-        "storage/repair-in-peace",
-        include_str!("../../library/storage/repair-in-peace.toml"),
-    ),
-    (
-        "storage/restarts-in-elections",
-        include_str!("../../library/storage/restarts-in-elections.toml"),
-    ),
-    (
-        "storage/retry-after-a-snapshot",
-        include_str!("../../library/storage/retry-after-a-snapshot.toml"),
-    ),
-    (
-        "storage/rot-behind-overruled-votes",
-        include_str!("../../library/storage/rot-behind-overruled-votes.toml"),
-    ),
-    (
-        "storage/rot-in-service",
-        include_str!("../../library/storage/rot-in-service.toml"),
-    ),
-    (
-        "storage/rot-in-two-logs",
-        include_str!("../../library/storage/rot-in-two-logs.toml"),
-    ),
-    (
-        "storage/rot-while-down",
-        include_str!("../../library/storage/rot-while-down.toml"),
-    ),
-    (
-        "storage/rotten-snapshots",
-        include_str!("../../library/storage/rotten-snapshots.toml"),
-    ),
-    (
-        "storage/short-lives",
-        include_str!("../../library/storage/short-lives.toml"),
-    ),
-    (
-        "storage/slow-disk",
-        include_str!("../../library/storage/slow-disk.toml"),
-    ),
-    (
-        "storage/slow-syncs",
-        include_str!("../../library/storage/slow-syncs.toml"),
-    ),
-    (
-        "storage/slow-syncs-long-values",
-        include_str!("../../library/storage/slow-syncs-long-values.toml"),
-    ),
-    (
-        "storage/tight-disks",
-        include_str!("../../library/storage/tight-disks.toml"),
-    ),
-    (
-        "storage/torn-tail",
-        include_str!("../../library/storage/torn-tail.toml"),
-    ),
-    (
-        "storage/transfer-interrupted",
-        include_str!("../../library/storage/transfer-interrupted.toml"),
-    ),
-    (
-        "storage/transfer-outdated",
-        include_str!("../../library/storage/transfer-outdated.toml"),
-    ),
-    (
-        "storage/write-errors",
-        include_str!("../../library/storage/write-errors.toml"),
-    ),
-];
+use std::fs;
+use std::path::Path;
+
+use crate::library::scenario_files;
+
+#[doc(hidden)]
+pub use inventory::submit;
+
+/// The name and the text of each scenario, sorted by name.
+pub type Files = &'static [(&'static str, &'static str)];
+
+/// The built-in scenarios. A program submits one value with `inventory::submit!`.
+pub struct EmbeddedLibrary {
+    /// The engine that the scenarios are written for. Their triggers and file names may not apply to another.
+    pub subject: &'static str,
+    /// Returns the scenarios.
+    pub files: fn() -> Files,
+}
+
+inventory::collect!(EmbeddedLibrary);
+
+fn library() -> Option<&'static EmbeddedLibrary> {
+    inventory::iter::<EmbeddedLibrary>().next()
+}
+
+/// The built-in scenarios.
+#[must_use]
+pub fn files() -> Files {
+    library().map_or(&[], |library| (library.files)())
+}
+
+/// The name of the engine that the built-in scenarios are written for.
+#[must_use]
+pub fn subject() -> Option<&'static str> {
+    library().map(|library| library.subject)
+}
+
+/// Reads the scenarios below `folder` and leaks them.
+#[doc(hidden)]
+#[must_use]
+pub fn read_for_tests(folder: &str) -> Files {
+    let files = scenario_files(Path::new(folder)).expect("the workspace has scenarios");
+    let read = |(name, path): (String, _)| {
+        let text = fs::read_to_string(path).expect("a scenario is readable");
+        (&*name.leak(), &*text.leak())
+    };
+    files.into_iter().map(read).collect::<Vec<_>>().leak()
+}
+
+/// Gives the unit tests of a crate in `sim/` the workspace's scenarios as the built-in ones.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! embed_workspace_scenarios {
+    () => {
+        $crate::embedded::submit! {
+            $crate::embedded::EmbeddedLibrary {
+                subject: "synod",
+                files: || {
+                    static FILES: std::sync::OnceLock<$crate::embedded::Files> = std::sync::OnceLock::new();
+                    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios");
+                    FILES.get_or_init(|| $crate::embedded::read_for_tests(folder))
+                },
+            }
+        }
+    };
+}

@@ -1,8 +1,8 @@
 //! The fault kinds: what a scenario may inject, and on whom. Exhaustive matches lead a new kind
 //! from here through `plan` and `world`.
 
-use crate::ids::{Client, Node};
-use crate::time::Span;
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::time::Span;
 
 /// Whom a step is about. Roles (`leader`) are resolved when the step runs, by the world; everything
 /// else is names once the plan is drawn.

@@ -10,11 +10,11 @@ use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::scenario::fault::{Boundary, Cut, DiskWork, Keep, Moment};
-use crate::scenario::kinds::Kinds;
-use crate::scenario::select::{Clients, Member, Replicas, Select};
-use crate::scenario::units::{Count, Drift, Offset, Rate, Time};
-use crate::scenario::value::{Choice, Ranged, Word};
+use crate::fault::{Boundary, Cut, DiskWork, Keep, Moment};
+use crate::kinds::Kinds;
+use crate::select::{Clients, Member, Replicas, Select};
+use crate::units::{Count, Drift, Offset, Rate, Time};
+use crate::value::{Choice, Ranged, Word};
 
 /// A verb's table, or its most telling value alone.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -7,14 +7,14 @@ use toml::Spanned;
 use crate::choices::Branch;
 use crate::choices::Strategy;
 use crate::choices::strike::Strike;
-use crate::scenario::fault::{DamageBudget, Outside};
-use crate::scenario::fault_form::form;
-use crate::scenario::overrides::OverrideForm;
-use crate::scenario::own::SubjectForm;
-use crate::scenario::select::Clients;
-use crate::scenario::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
-use crate::scenario::value::{Bounds, Choice, PerReplica, Ranged, Shape};
-use crate::scenario::verbs::{NemesisFaultForm, StepForm};
+use crate::fault::{DamageBudget, Outside};
+use crate::fault_form::form;
+use crate::overrides::OverrideForm;
+use crate::own::SubjectForm;
+use crate::select::Clients;
+use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
+use crate::value::{Bounds, Choice, PerReplica, Ranged, Shape};
+use crate::verbs::{NemesisFaultForm, StepForm};
 
 /// A value that may be missing, with its place.
 pub type Maybe<T> = Option<Spanned<T>>;
@@ -285,13 +285,13 @@ pub enum Core {
     /// So many.
     Count(u8),
     /// These.
-    Nodes(Vec<crate::ids::Node>),
+    Nodes(Vec<synod_adapter::ids::Node>),
 }
 
 impl<'de> Deserialize<'de> for Core {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        use crate::scenario::select::Select;
-        use crate::scenario::units::Wrong;
+        use crate::select::Select;
+        use crate::units::Wrong;
         use serde::de::{Error, SeqAccess, Visitor};
 
         struct Reader;

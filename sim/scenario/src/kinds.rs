@@ -6,8 +6,8 @@ use std::fmt;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
-use crate::scenario::units::Wrong;
-use crate::scenario::value::Picks;
+use crate::units::Wrong;
+use crate::value::Picks;
 
 /// Any kind of messages.
 pub const ANY: &str = "any";

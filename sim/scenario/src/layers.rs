@@ -9,9 +9,9 @@ use std::path::{Component, Path, PathBuf};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::scenario::embedded;
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::units::Wrong;
+use crate::embedded;
+use crate::problem::{Problem, Source};
+use crate::units::Wrong;
 
 /// The most bytes that a scenario file may have.
 pub const BYTES_MAX: u64 = 4 << 20;
@@ -41,7 +41,7 @@ impl Shelf {
             Self::Binary => {
                 let name = path.with_extension("").display().to_string();
                 let name = name.strip_prefix("scenarios/").unwrap_or(&name);
-                let found = embedded::FILES.iter().find(|(other, _)| *other == name);
+                let found = embedded::files().iter().find(|(other, _)| *other == name);
                 found.map(|(_, text)| (*text).to_owned()).ok_or_else(|| {
                     let help = "`synod scenario list` shows the scenarios that there are";
                     Wrong::new("the library has no such scenario", "not there", help)
@@ -147,7 +147,7 @@ pub fn layers(
 }
 
 /// The scenario file at `path` and the files that it extends, directly or not.
-pub(crate) fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let base = |path: &PathBuf| {
         let (_, name) = extended(&text(path).ok()?)?;
         Some(plain(&path.parent()?.join(name)))

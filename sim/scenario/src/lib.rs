@@ -11,6 +11,7 @@ pub mod aim_form;
 mod asked;
 pub mod asking;
 pub mod check;
+pub mod choices;
 mod constants;
 mod deaths;
 pub mod embedded;
@@ -28,8 +29,11 @@ pub mod model;
 pub mod names;
 pub mod overrides;
 pub mod own;
+pub mod plan;
 pub mod problem;
 mod prune;
+#[doc(hidden)]
+pub mod released;
 pub mod schema;
 pub mod select;
 mod setting;
@@ -41,3 +45,12 @@ pub mod verbs;
 pub mod vocabulary;
 pub mod words;
 mod workload;
+
+/// The path of this file as panic locations spell it. The simulator uses it to recognise its own panics.
+#[doc(hidden)]
+pub const ROOT_FILE: &str = file!();
+
+#[cfg(test)]
+mod test_names;
+#[cfg(test)]
+embed_workspace_scenarios!();

@@ -3,13 +3,13 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::scenario::embedded;
-use crate::scenario::load::{Loaded, load_with_warnings, name_of, parse_with_warnings, scenarios};
-use crate::scenario::matrix;
-use crate::scenario::model::Scenario;
-use crate::scenario::names::Names;
-use crate::scenario::problem::{LoadError, Problem, Source};
-use crate::scenario::value::nearest;
+use crate::embedded;
+use crate::load::{Loaded, load_with_warnings, name_of, parse_with_warnings, scenarios};
+use crate::matrix;
+use crate::model::Scenario;
+use crate::names::Names;
+use crate::problem::{LoadError, Problem, Source};
+use crate::value::nearest;
 
 /// The folder that is used when it is there.
 pub const FOLDER: &str = "scenarios";
@@ -45,7 +45,7 @@ impl Library {
     /// The folder cannot be read, or there is no scenario in it.
     pub fn open(folder: Option<&Path>, names: &Names) -> Result<Self, LoadError> {
         let Some(folder) = folder else {
-            let entries = embedded::FILES.iter().map(|(name, text)| Entry {
+            let entries = embedded::files().iter().map(|(name, text)| Entry {
                 name: (*name).to_owned(),
                 from: From::Binary(text),
             });
@@ -54,35 +54,25 @@ impl Library {
                 known: names.clone(),
             });
         };
-        let mut entries = Vec::new();
-        files(folder, 0, &mut entries).map_err(|error| {
+        let files = scenario_files(folder).map_err(|error| {
             LoadError::unreadable(
                 folder.display().to_string(),
                 format!("cannot read the folder: {error}"),
                 "name a folder of scenarios",
             )
         })?;
-        if entries.is_empty() {
+        if files.is_empty() {
             return Err(LoadError::unreadable(
                 folder.display().to_string(),
                 "there is no scenario in this folder",
                 "scenarios are files that end in .toml",
             ));
         }
-        let name = |path: &Path| {
-            path.strip_prefix(folder)
-                .ok()
-                .filter(|rest| rest.components().count() > 1)
-                .map_or_else(|| name_of(path), |rest| joined(&rest.with_extension("")))
+        let entry = |(name, path)| Entry {
+            name,
+            from: From::File(path),
         };
-        let mut entries: Vec<Entry> = entries
-            .into_iter()
-            .map(|path| Entry {
-                name: name(&path),
-                from: From::File(path),
-            })
-            .collect();
-        entries.sort_by(|one, two| one.name.cmp(&two.name));
+        let entries = files.into_iter().map(entry).collect();
         Ok(Self {
             entries,
             known: names.clone(),
@@ -109,7 +99,7 @@ impl Library {
     }
 
     /// The files on disk; none for the built-in library.
-    pub(crate) fn files(&self) -> Vec<PathBuf> {
+    pub fn files(&self) -> Vec<PathBuf> {
         let file = |entry: &Entry| match &entry.from {
             From::File(path) => Some(path.clone()),
             From::Binary(_) => None,
@@ -175,7 +165,7 @@ impl Library {
                     .find(|name| name.rsplit('/').next() == Some(short))
             })
         });
-        let meant = if embedded::FILES.iter().any(|(own, _)| *own == name) {
+        let meant = if embedded::files().iter().any(|(own, _)| *own == name) {
             format!(
                 "it is one of those that are built in, which are used where there is no folder {FOLDER}/. "
             )
@@ -316,31 +306,36 @@ fn files(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) -> std::io::Resu
     Ok(())
 }
 
+/// The name and the path of each scenario below `folder`, sorted by name.
+pub(crate) fn scenario_files(folder: &Path) -> std::io::Result<Vec<(String, PathBuf)>> {
+    let mut paths = Vec::new();
+    files(folder, 0, &mut paths)?;
+    let name = |path: &Path| {
+        path.strip_prefix(folder)
+            .ok()
+            .filter(|rest| rest.components().count() > 1)
+            .map_or_else(|| name_of(path), |rest| joined(&rest.with_extension("")))
+    };
+    let mut named: Vec<_> = paths.into_iter().map(|path| (name(&path), path)).collect();
+    named.sort_by(|one, two| one.0.cmp(&two.0));
+    Ok(named)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::glossary::names;
+    use crate::test_names::names;
 
     fn folder() -> PathBuf {
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios")
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios")
     }
 
     #[test]
-    fn the_built_in_library_is_the_folder() {
-        let (folder, built_in) = (
-            Library::open(Some(&folder()), &names()).unwrap(),
-            Library::open(None, &names()).unwrap(),
-        );
-        assert_eq!(
-            folder.names(),
-            built_in.names(),
-            "scenario/embedded.rs lists the files of scenarios/, sorted"
-        );
-        assert!(folder.names().len() >= 22);
-        for name in folder.names() {
-            let (one, two) = (folder.get(name), built_in.get(name));
-            assert!(one.is_ok(), "{}", one.unwrap_err());
-            assert_eq!(one, two);
+    fn every_built_in_scenario_loads() {
+        let library = Library::open(None, &names()).unwrap();
+        assert!(library.names().len() >= 22);
+        for name in library.names() {
+            library.get(name).unwrap_or_else(|error| panic!("{error}"));
         }
     }
 

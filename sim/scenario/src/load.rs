@@ -10,16 +10,16 @@ use serde::Deserialize;
 use toml::Spanned;
 use toml::de::DeTable;
 
-use crate::scenario::check;
-use crate::scenario::form::FileForm;
-use crate::scenario::layers::{self, Shelf, lay, layers, write_out};
-use crate::scenario::matrix::{self, Cell};
-use crate::scenario::model::Scenario;
-use crate::scenario::names::Names;
-use crate::scenario::problem::{LoadError, Problem, Source, Warning};
-use crate::scenario::prune;
-use crate::scenario::setting::{Override, Setting};
-use crate::scenario::spelling;
+use crate::check;
+use crate::form::FileForm;
+use crate::layers::{self, Shelf, lay, layers, write_out};
+use crate::matrix::{self, Cell};
+use crate::model::Scenario;
+use crate::names::Names;
+use crate::problem::{LoadError, Problem, Source, Warning};
+use crate::prune;
+use crate::setting::{Override, Setting};
+use crate::spelling;
 
 /// A scenario with its file and its warnings.
 #[derive(Clone, Debug)]
@@ -85,7 +85,7 @@ pub fn parse_all(
 }
 
 /// As [`parse_all`], and keeps the warnings.
-pub(crate) fn parse_with_warnings(
+pub fn parse_with_warnings(
     name: &str,
     text: &str,
     sets: &[String],

@@ -9,9 +9,9 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::scenario::layers::OWN;
-use crate::scenario::problem::Problem;
-use crate::scenario::setting::Setting;
+use crate::layers::OWN;
+use crate::problem::Problem;
+use crate::setting::Setting;
 
 /// The key.
 pub const KEY: &str = "matrix";

@@ -3,9 +3,9 @@
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::scenario::library::Library;
-use crate::scenario::model::Scenario;
-use crate::scenario::problem::LoadError;
+use crate::library::Library;
+use crate::model::Scenario;
+use crate::problem::LoadError;
 
 /// The folders that the mix leaves out.
 pub const LEFT_OUT: [&str; 2] = ["negative/", "regressions/"];
@@ -87,7 +87,7 @@ mod tests {
 
     fn mix() -> Mix {
         Mix::of(
-            &Library::open(None, &crate::glossary::names()).unwrap(),
+            &Library::open(None, &crate::test_names::names()).unwrap(),
             &[],
         )
         .unwrap()

@@ -1,19 +1,20 @@
 //! A scenario: what a file says, read and checked, with ranges still ranges.
 
+use synod_adapter::ids::{Client, FaultNumber, Node};
+
+use crate::asking::{Ending, Slots};
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
-use crate::ids::{Client, FaultNumber, Node};
-use crate::scenario::asking::{Ending, Slots};
-use crate::scenario::fault::DamageBudget;
-use crate::scenario::form::{
+use crate::fault::DamageBudget;
+use crate::form::{
     ChecksForm, ClockForm, ClusterForm, DiskForm, EndForm, EngineForm, HealForm, Maybe,
     NetworkForm, Repro, WorkloadForm,
 };
-use crate::scenario::own::Own;
-use crate::scenario::select::Select;
-use crate::scenario::units::{Count, Time};
-use crate::scenario::value::{Choice, Ranged};
-use crate::scenario::verbs::{FaultForm, HealWhat};
+use crate::own::Own;
+use crate::select::Select;
+use crate::units::{Count, Time};
+use crate::value::{Choice, Ranged};
+use crate::verbs::{FaultForm, HealWhat};
 
 /// A scenario that passed every check of its own.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -180,7 +181,7 @@ pub struct Invoke {
     /// Whose.
     pub client: Client,
     /// What.
-    pub call: crate::history::operation::Call,
+    pub call: synod_linearizability::history::operation::Call,
     /// How it may end; empty: anyhow.
     pub expect: Vec<Ending>,
     /// Go on without waiting.

@@ -1,7 +1,7 @@
 //! The names that a scenario uses and others define. They are handed in by who reads a scenario,
 //! because what defines them stands above this layer.
 
-use crate::scenario::own::OwnSetting;
+use synod_adapter::settings::OwnSetting;
 
 /// What a name is of.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

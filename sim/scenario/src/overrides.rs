@@ -1,18 +1,18 @@
 //! `[[override]]`: single decisions that go as they are told, as they stand in a file.
 
 use serde::Deserialize;
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::time::Span;
 use toml::Spanned;
 
 use crate::choices::overrides::{
     MessageName, Operation, OperationName, Override, Passage, Treatment,
 };
-use crate::ids::{Endpoint, Node};
-use crate::scenario::fault_form::form;
-use crate::scenario::problem::Problem;
-use crate::scenario::select::{client, node};
-use crate::scenario::units::{Time, Wrong};
-use crate::scenario::value::{Ranged, Word};
-use crate::time::Span;
+use crate::fault_form::form;
+use crate::problem::Problem;
+use crate::select::{client, node};
+use crate::units::{Time, Wrong};
+use crate::value::{Ranged, Word};
 
 form!(
     /// `[[override]]`.

@@ -6,18 +6,7 @@ use std::fmt;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
 
-use crate::scenario::value::Choice;
-
-/// A setting that one engine has and others do not.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct OwnSetting {
-    /// Its key in `[subject]`; `name` is taken.
-    pub name: &'static str,
-    /// What it can be, the usual first.
-    pub values: &'static [&'static str],
-    /// What it does.
-    pub doc: &'static str,
-}
+use crate::value::Choice;
 
 /// The settings of `[subject]`, by name: each a word, or some to pick from.
 pub type Own = BTreeMap<String, Choice<String>>;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use annotate_snippets::renderer::DecorStyle;
 use annotate_snippets::{AnnotationKind, Level, Origin, Renderer, Snippet};
 
-use crate::scenario::units::Wrong;
+use crate::units::Wrong;
 
 /// One thing that is wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -7,7 +7,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
-use crate::scenario::problem::Problem;
+use crate::problem::Problem;
 
 /// What others are counted by: without it nothing that is said of them means anything.
 const FOUNDATIONS: [(&str, &str); 2] = [("cluster", "replicas"), ("workload", "clients")];

@@ -2,13 +2,14 @@
 //! `#:schema` line that opens every file of the library.
 
 use serde_json::{Value, json};
+use synod_adapter::ids::REPLICAS_MAX;
 
-use crate::scenario::kinds::ANY;
-use crate::scenario::names::{Names, Naming};
-use crate::scenario::select::{REPLICAS_MAX, ROLES, ROLES_OF_SIDES};
-use crate::scenario::units::Time;
-use crate::scenario::vocabulary::{Bounds, Key, Kind, Measure, Table};
-use crate::scenario::words::{DISTRIBUTION, FILE};
+use crate::kinds::ANY;
+use crate::names::{Names, Naming};
+use crate::select::{ROLES, ROLES_OF_SIDES};
+use crate::units::Time;
+use crate::vocabulary::{Bounds, Key, Kind, Measure, Table};
+use crate::words::{DISTRIBUTION, FILE};
 
 /// The schema, as `scenarios/schema/scenario-v1.json` has it.
 #[must_use]
@@ -271,12 +272,12 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::glossary::names;
+    use crate::test_names::names;
 
     #[test]
     fn the_committed_schema_is_this_one() {
         let path =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../scenarios/schema/scenario-v1.json");
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/schema/scenario-v1.json");
         let committed = std::fs::read_to_string(path).unwrap();
         assert!(
             committed == text(&names()),
@@ -333,7 +334,7 @@ mod tests {
     #[test]
     fn every_file_of_the_library_keeps_to_the_schema() {
         let schema = schema(&names());
-        for (name, text) in crate::scenario::embedded::FILES {
+        for (name, text) in crate::embedded::files() {
             covered(&toml::Value::Table(text.parse().unwrap()), &schema, name);
             assert!(
                 text.starts_with("#:schema "),
@@ -344,7 +345,7 @@ mod tests {
 
     /// serde's own list of what it would have taken, in its message for an unknown key.
     fn serde_keys(text: &str) -> BTreeSet<String> {
-        let error = toml::from_str::<crate::scenario::form::FileForm>(text).unwrap_err();
+        let error = toml::from_str::<crate::form::FileForm>(text).unwrap_err();
         let (_, expected) = error.message().split_once("expected ").unwrap();
         expected
             .split('`')
@@ -356,8 +357,8 @@ mod tests {
 
     #[test]
     fn the_vocabulary_is_what_serde_reads() {
-        use crate::scenario::matrix;
-        use crate::scenario::words::STEP;
+        use crate::matrix;
+        use crate::words::STEP;
         let of = |table: &Table| {
             table
                 .keys

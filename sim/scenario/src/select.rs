@@ -5,13 +5,12 @@ use std::fmt;
 
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use synod_adapter::ids::REPLICAS_MAX;
+use synod_adapter::ids::{Client, Node};
 
-use crate::ids::{Client, Node};
-use crate::scenario::units::{Count, Wrong};
-use crate::scenario::value::{Ranged, nearest};
+use crate::units::{Count, Wrong};
+use crate::value::{Ranged, nearest};
 
-/// The most replicas that a cluster has.
-pub const REPLICAS_MAX: u8 = 9;
 /// The most clients.
 pub const CLIENTS_MAX: u16 = 64;
 /// `all` as the end of a range of numbers: cut to the cluster's size when drawn.

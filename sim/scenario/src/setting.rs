@@ -6,7 +6,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::scenario::problem::{Problem, Source};
+use crate::problem::{Problem, Source};
 
 /// An override, `KEY=VALUE`.
 pub struct Override {

@@ -7,18 +7,18 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use crate::asking::{Endings, Slots};
 use crate::choices::loose::Loose;
-use crate::scenario::asking::{Endings, Slots};
-use crate::scenario::fault_form::Parted;
-use crate::scenario::form::Core;
-use crate::scenario::kinds::{ANY, Kinds};
-use crate::scenario::names::{Names, Naming};
-use crate::scenario::overrides::Party;
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
-use crate::scenario::value::{Choice, Shape, nearest};
-use crate::scenario::vocabulary::{Key, Kind, Table, read};
-use crate::scenario::words::{DISTRIBUTION, FILE, PICK, TIME};
+use crate::fault_form::Parted;
+use crate::form::Core;
+use crate::kinds::{ANY, Kinds};
+use crate::names::{Names, Naming};
+use crate::overrides::Party;
+use crate::problem::{Problem, Source};
+use crate::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
+use crate::value::{Choice, Shape, nearest};
+use crate::vocabulary::{Key, Kind, Table, read};
+use crate::words::{DISTRIBUTION, FILE, PICK, TIME};
 
 /// All keys and names that do not exist, and keys that are missing.
 #[must_use]

@@ -4,18 +4,18 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use synod_adapter::ids::{Client, FaultNumber};
 use toml::Spanned;
 
-use crate::ids::{Client, FaultNumber};
-use crate::scenario::fault::Cut;
-use crate::scenario::fault_form::{Parted, PartitionForm};
-use crate::scenario::form::NemesisForm;
-use crate::scenario::model::{Nemesis, NemesisFault, Step, Verb, When};
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::select::{ALL, Clients, Member, Replicas, Select, client};
-use crate::scenario::value::{Ranged, name};
-use crate::scenario::verbs::{FaultForm, NemesisFaultForm, StepForm};
-use crate::scenario::words::STEP;
+use crate::fault::Cut;
+use crate::fault_form::{Parted, PartitionForm};
+use crate::form::NemesisForm;
+use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
+use crate::problem::{Problem, Source};
+use crate::select::{ALL, Clients, Member, Replicas, Select, client};
+use crate::value::{Ranged, name};
+use crate::verbs::{FaultForm, NemesisFaultForm, StepForm};
+use crate::words::STEP;
 
 /// Who plays in the scenario, and where its text is.
 pub struct Cast<'a> {

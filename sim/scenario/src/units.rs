@@ -150,7 +150,7 @@ pub fn parse<U: Unit>(text: &str) -> Result<i64, Wrong> {
 }
 
 /// As [`parse`], without the bounds that scenarios put on the unit.
-pub(crate) fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
+pub fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
     let is_numeric = |c: char| c.is_ascii_digit() || c == '_' || c == '.';
     let trimmed = text.trim();
     let (sign, mut rest) = match trimmed.as_bytes().first() {

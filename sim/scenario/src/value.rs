@@ -9,8 +9,8 @@ use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::choices::Strategy;
-use crate::scenario::fault::{Boundary, DamageBudget, DiskWork, Keep, Moment, Outside, Until};
-use crate::scenario::units::{Time, Unit, Wrong, parse, show, within};
+use crate::fault::{Boundary, DamageBudget, DiskWork, Keep, Moment, Outside, Until};
+use crate::units::{Time, Unit, Wrong, parse, show, within};
 
 /// A quantity, a range of it, or some of both to pick from.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,16 +6,16 @@ use std::ops::Range;
 use serde::Deserialize;
 use toml::Spanned;
 
-use crate::scenario::aim_form::{AimForm, AimedRateForm, DelayForm, DuplicateForm, HoldBackForm};
-use crate::scenario::asking::{ExpectForm, InvokeForm};
-use crate::scenario::fault_form::{
+use crate::aim_form::{AimForm, AimedRateForm, DelayForm, DuplicateForm, HoldBackForm};
+use crate::asking::{ExpectForm, InvokeForm};
+use crate::fault_form::{
     BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionVerb,
     PauseForm, PowerLossForm, Short, SlowForm, SlowLinkForm, TargetForm,
 };
-use crate::scenario::kinds::Kinds;
-use crate::scenario::select::{Member, Select};
-use crate::scenario::units::Time;
-use crate::scenario::value::Ranged;
+use crate::kinds::Kinds;
+use crate::select::{Member, Select};
+use crate::units::Time;
+use crate::value::Ranged;
 
 macro_rules! fault_verbs {
     ($($(#[$doc:meta])* $field:ident $name:literal => $variant:ident($form:ty),)*) => {

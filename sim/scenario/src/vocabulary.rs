@@ -4,10 +4,10 @@ use serde::Deserialize;
 use toml::Spanned;
 use toml::de::{DeValue, ValueDeserializer};
 
-use crate::scenario::names::Naming;
-use crate::scenario::problem::Problem;
-use crate::scenario::units::{Rate, Time, Unit, show};
-use crate::scenario::value::{Ranged, nearest};
+use crate::names::Naming;
+use crate::problem::Problem;
+use crate::units::{Rate, Time, Unit, show};
+use crate::value::{Ranged, nearest};
 
 /// A table of a file.
 pub struct Table {

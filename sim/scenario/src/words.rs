@@ -1,11 +1,13 @@
 //! The one list of everything that a scenario file may say. "Did you mean" and the JSON Schema come
 //! from it; tests hold it against what serde reads.
 
-use crate::scenario::names::Naming;
-use crate::scenario::select::{CLIENTS_MAX, REPLICAS_MAX};
-use crate::scenario::units::{Count, Drift, Offset, Pace, Rate, Size, Time, Unit};
-use crate::scenario::vocabulary::{Bounds, Key, Kind, Measure, Table};
-use crate::scenario::workload::OPERATIONS_MAX;
+use synod_adapter::ids::REPLICAS_MAX;
+
+use crate::names::Naming;
+use crate::select::CLIENTS_MAX;
+use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time, Unit};
+use crate::vocabulary::{Bounds, Key, Kind, Measure, Table};
+use crate::workload::OPERATIONS_MAX;
 
 const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
     Key {

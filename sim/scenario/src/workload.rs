@@ -2,10 +2,10 @@
 
 use toml::Spanned;
 
-use crate::scenario::form::{FileForm, WorkloadForm};
-use crate::scenario::problem::Problem;
-use crate::scenario::units::Count;
-use crate::scenario::value::Ranged;
+use crate::form::{FileForm, WorkloadForm};
+use crate::problem::Problem;
+use crate::units::Count;
+use crate::value::Ranged;
 
 /// The most operations of a run.
 pub const OPERATIONS_MAX: i64 = 10_000_000;

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeSet;
 
+use synod_check::checkers::jury::Jury;
+use synod_core::run::judges;
 use synod_reports::ablation::{Ablation, Part};
 use synod_reports::line::ResultLine;
 
-use crate::check::jury::Jury;
-use crate::run::judges;
-use crate::sweep::pool::Broken;
-use crate::sweep::settings::{Settings, Target};
-use crate::sweep::trials::{Detection, Trials, fails, is_without};
+use crate::pool::Broken;
+use crate::settings::{Settings, Target};
+use crate::trials::{Detection, Trials, fails, is_without};
 
 /// Of a bug's detections so many are looked into, at most.
 const TRIALS: usize = 10;
@@ -45,7 +45,7 @@ fn by_check(
     ablation: &mut Ablation,
 ) -> Result<(), Broken> {
     let checks = settings.judges.unwrap_or_default().checks();
-    let judging: Vec<&str> = crate::run::checks()
+    let judging: Vec<&str> = synod_core::run::checks()
         .filter(|check| judges(check, checks, &settings.only))
         .collect();
     for check in judging.iter().copied() {

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::draw::draw;
-use crate::plan::{self, Plan};
-use crate::run::RunSpec;
-use crate::scenario::fault::Who;
-use crate::scenario::model::{Scenario, Step, Verb};
-use crate::subject::bug_card::{bugs, unknown};
-use crate::subject::catalog::engine_of_the_library;
-use crate::subject::contract::{majorities, short_of};
-use crate::subject::declared::Contract;
-use crate::subject::process::Subject;
-use crate::sweep::source::finds_its_aim;
+use synod_adapter::contract::{majorities, short_of};
+use synod_adapter::declared::Contract;
+use synod_adapter::process::Subject;
+use synod_core::run::RunSpec;
+use synod_scenario::fault::Who;
+use synod_scenario::model::{Scenario, Step, Verb};
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::{self, Plan};
+
+use crate::bug_card::{bugs, unknown};
+use crate::source::finds_its_aim;
 
 /// The names of those scenarios that are for a subject of their own while another one is under test: the one
 /// that was asked for, or else the default. They are left out, unless there are no others.
@@ -25,7 +25,7 @@ pub fn of_others<'s>(
     let is_anothers = |own: &str| match asked {
         Some(asked) => own != asked,
         // Scenarios of a guest may be for several guests, each by its name.
-        None => own == engine_of_the_library().name() && own != default,
+        None => Some(own) == synod_scenario::embedded::subject() && own != default,
     };
     let (others, rest): (Vec<_>, Vec<_>) = scenarios
         .into_iter()
@@ -172,13 +172,13 @@ mod tests {
     use synod_port::files::FileName;
 
     use super::*;
-    use crate::glossary::names;
-    use crate::ids::Node;
-    use crate::scenario::library::Library;
-    use crate::scenario::value::Choice;
-    use crate::subject::abd::Abd;
-    use crate::subject::process::{Dialect, Process, Setup};
-    use crate::subject::synod::Synod;
+    use synod_adapter::ids::Node;
+    use synod_adapter::process::{Dialect, Process, Setup};
+    use synod_builtin::abd::Abd;
+    use synod_builtin::paxos::Synod;
+    use synod_core::glossary::names;
+    use synod_scenario::library::Library;
+    use synod_scenario::value::Choice;
 
     fn why_not(name: &str, subject: &dyn Subject) -> Option<String> {
         let library = Library::standard(&names()).unwrap_or_else(|error| panic!("{error}"));

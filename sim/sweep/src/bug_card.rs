@@ -1,9 +1,8 @@
 //! The bugs that can be planted in a subject, as the command line shows them.
 
+use synod_adapter::catalog;
+use synod_adapter::process::Card;
 use synod_reports::hunt::BugCard;
-
-use crate::subject::catalog;
-use crate::subject::process::Card;
 
 /// The bugs of a subject; none when bugs cannot be planted in it.
 #[must_use]

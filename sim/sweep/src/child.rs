@@ -8,13 +8,15 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::sweep::cost::cpu_of;
-use crate::sweep::job_log::inert;
-use crate::sweep::lost::{CRASH, ENDLESS, HANG, OUT_OF_MEMORY};
-use crate::sweep::memory::is_refusal;
-use crate::sweep::settings::{Item, Settings};
-use crate::sweep::worker::{AFTER_A_DEATH, Said};
-use crate::vigil::STEP_OF;
+use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
+use synod_core::vigil::STEP_OF;
+
+use crate::cost::cpu_of;
+use crate::job_log::inert;
+use crate::lost::ENDLESS;
+use crate::memory::is_refusal;
+use crate::settings::{Item, Settings};
+use crate::worker::{AFTER_A_DEATH, Said};
 
 /// In the environment of a process that makes runs. Memory that one frees the next one needs: given back to the
 /// system in between, it costs a sixteenth of a sweep's time in page faults.

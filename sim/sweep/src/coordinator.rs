@@ -10,21 +10,21 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use synod_check::verdict::HARNESS;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Failure, Summary};
 use synod_reports::tally::Tally;
 
-use crate::sweep::cost::{cpu_of_all, peak_rss_of_this};
-use crate::sweep::endings::HARNESS;
-use crate::sweep::folder::{Folder, RunInfo};
-use crate::sweep::job::Report;
-use crate::sweep::order::Reorder;
-use crate::sweep::pool::{Broken, Place, Pool};
-use crate::sweep::repeats::{self, Repeats, Waiting};
-use crate::sweep::results::Placed;
-use crate::sweep::roster::Roster;
-use crate::sweep::settings::{Item, Keep};
-use crate::sweep::spent::{SAVE_INTERVAL, Spent};
+use crate::cost::{cpu_of_all, peak_rss_of_this};
+use crate::folder::{Folder, RunInfo};
+use crate::job::Report;
+use crate::order::Reorder;
+use crate::pool::{Broken, Place, Pool};
+use crate::repeats::{self, Repeats, Waiting};
+use crate::results::Placed;
+use crate::roster::Roster;
+use crate::settings::{Item, Keep};
+use crate::spent::{SAVE_INTERVAL, Spent};
 
 /// How a sweep is made; none of this changes its results, [`Self::time`] apart, which ends them
 /// sooner.
@@ -299,10 +299,10 @@ mod tests {
     use synod_reports::summary::Ending;
 
     use super::*;
-    use crate::sweep::fake::{Behaviour, Fake, Silence, conduct, info, read_results, sweep_into};
-    use crate::sweep::lost;
-    use crate::sweep::merge::merge;
-    use crate::sweep::seeds::Seeds;
+    use crate::fake::{Behaviour, Fake, Silence, conduct, info, read_results, sweep_into};
+    use crate::lost;
+    use crate::merge::merge;
+    use crate::seeds::Seeds;
 
     fn run(
         info: &RunInfo,
@@ -473,7 +473,12 @@ mod tests {
     fn an_interrupted_sweep_keeps_what_it_has() {
         let info = info(&[], Seeds { start: 0, end: 30 }, None, None);
         let interrupted = AtomicBool::new(true);
-        let known = vec![lost::line("x", 7, lost::CRASH, String::new())];
+        let known = vec![lost::line(
+            "x",
+            7,
+            synod_check::verdict::CRASH,
+            String::new(),
+        )];
         let outcome = sweep(
             &info,
             conduct(&info, &interrupted, known),

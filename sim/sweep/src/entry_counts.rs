@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::catalog;
+use synod_adapter::ids::FaultNumber;
+use synod_core::run::RunSpec;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
+use synod_scenario::plan::{EntryDraw, Verb};
 
-use crate::ids::FaultNumber;
-use crate::plan::{EntryDraw, Verb};
-use crate::run::RunSpec;
-use crate::subject::catalog;
-use crate::sweep::source::{can_strike, sees_what_it_waits_for};
+use crate::source::{can_strike, sees_what_it_waits_for};
 
 /// Adds each entry that took effect to `faults` and `planned`, and each entry that should have
 /// taken effect to `planned` only. `counts` has the effects by fault number.
@@ -31,7 +31,7 @@ pub(super) fn add(
     let applies: BTreeMap<FaultNumber, bool> = random.chain(scripted).collect();
     // A run that fails, as expected or not, ends before its later faults begin.
     let ran_to_the_end = line.record.verdict == Verdict::Pass && line.expected != Some(true);
-    for EntryDraw { number, entry } in draws {
+    for EntryDraw { number, entry, .. } in draws {
         let times = counts.get(number).copied().unwrap_or(0);
         if times > 0 {
             *line.record.faults.entry(entry.to_string()).or_default() += times;

@@ -6,32 +6,33 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::process::ProbeLevel;
+use synod_adapter::settings::Knobs;
+use synod_adapter::time::{Instant, Span};
+use synod_check::checkers::jury::Jury;
+use synod_check::trace::about::About;
+use synod_check::trace::tale::{Depth, Line};
+use synod_core::run::{Recording, RunOutcome, RunSpec};
+use synod_core::world::tally::Milestone;
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::summary::Cost;
+use synod_scenario::choices::Strategy;
+use synod_scenario::fault::{DamageBudget, Fault, Outside, Who};
+use synod_scenario::plan::{
+    Cluster, Disk, Distribution, End, Heal, Mix, Network, Plan, Timed, Workload,
+};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::check::jury::Jury;
-use crate::choices::Strategy;
-use crate::ids::FaultNumber;
-use crate::plan::{
-    Cluster, Disk, Distribution, End, Heal, Knobs, Mix, Network, Plan, Timed, Workload,
-};
-use crate::run::{Recording, RunOutcome, RunSpec};
-use crate::scenario::fault::{DamageBudget, Fault, Outside, Who};
-use crate::subject::process::ProbeLevel;
-use crate::sweep::coordinator::{Audience, Conduct, Outcome, sweep};
-use crate::sweep::folder::{Folder, RunInfo, read_info};
-use crate::sweep::pool::Place;
-use crate::sweep::results::results;
-use crate::sweep::roster::Roster;
-use crate::sweep::seeds::{Seeds, Shard};
-use crate::sweep::settings::{Settings, Target};
-use crate::sweep::source::{Origin, Planned, Selection, Source};
-use crate::time::{Instant, Span};
-use crate::trace::about::About;
-use crate::trace::tale::{Depth, Line};
-use crate::world::tally::Milestone;
+use crate::coordinator::{Audience, Conduct, Outcome, sweep};
+use crate::folder::{Folder, RunInfo, read_info};
+use crate::pool::Place;
+use crate::results::results;
+use crate::roster::Roster;
+use crate::seeds::{Seeds, Shard};
+use crate::settings::{Settings, Target};
+use crate::source::{Origin, Planned, Selection, Source};
 
 /// What the runs do.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -209,7 +210,7 @@ pub fn plan(scenario: &str, seed: u64) -> Plan {
             progress_within: Span(1),
             first_answer_within: Span(1),
         },
-        checks: crate::plan::Checks::default(),
+        checks: synod_scenario::plan::Checks::default(),
         end: End {
             time: Instant(1),
             events: 1,

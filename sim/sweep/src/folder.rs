@@ -9,25 +9,25 @@ use std::time::{Duration, SystemTime};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use synod_adapter::catalog::{self, default_subject};
+use synod_check::checkers::suite::Suite;
+use synod_check::trace::tale::{Depth, text_of};
+use synod_core::run::judges;
 use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Demand, Ending, FORMAT, Failure, Summary, Vacuity};
 use synod_reports::table::count;
 use synod_reports::tally::Tally;
+use synod_scenario::library::cell_of;
 
 use crate::build;
-use crate::check::suite::Suite;
-use crate::run::judges;
-use crate::scenario::library::cell_of;
-use crate::subject::catalog::{self, default_subject};
-use crate::sweep::file::put;
-use crate::sweep::job::Report;
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::seeds::{Seeds, Shard};
-use crate::sweep::settings::{Judges, Settings};
-use crate::sweep::source::Selection;
-use crate::sweep::spent::{self, Spent};
-use crate::trace::tale::{Depth, text_of};
+use crate::file::put;
+use crate::job::Report;
+use crate::outputs::OutputGuard;
+use crate::seeds::{Seeds, Shard};
+use crate::settings::{Judges, Settings};
+use crate::source::Selection;
+use crate::spent::{self, Spent};
 
 /// `run.json`: everything that the results are a function of, and nothing else.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -84,7 +84,7 @@ impl RunInfo {
         Self {
             format: FORMAT,
             version: build::VERSION.to_owned(),
-            commit: build::COMMIT.to_owned(),
+            commit: build::info().commit.to_owned(),
             build: build::identity().to_owned(),
             seeds,
             shard,
@@ -452,12 +452,12 @@ fn ours() -> impl Iterator<Item = &'static str> {
 }
 
 /// The paths of the files that a result folder may hold, apart from `failures/`.
-pub(crate) fn files(path: &Path) -> impl Iterator<Item = PathBuf> {
+pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> {
     ours().chain([RUN, BESIDE]).map(|name| path.join(name))
 }
 
 /// Checks that results can be written to `path`, which `option` names, without harm to an input.
-pub(crate) fn check_output(
+pub fn check_output(
     guard: &mut OutputGuard,
     option: &'static str,
     path: &Path,
@@ -541,7 +541,7 @@ pub fn read_cost(path: &Path) -> Result<Cost, String> {
 }
 
 /// Reads the cost from the summary or, for a sweep that was killed, from its last saved cost.
-pub(crate) fn read_spent(path: &Path) -> Result<Spent, String> {
+pub fn read_spent(path: &Path) -> Result<Spent, String> {
     if let Some(summary) = read_summary(path)? {
         let cost = summary.cost();
         let runs = if cost.cpu_seconds > 0.0 {

@@ -3,9 +3,9 @@
 
 use synod_reports::record::Verdict;
 
-use crate::sweep::job::execute;
-use crate::sweep::settings::{Item, Keep, Settings, Target};
-use crate::sweep::shelf;
+use crate::job::execute;
+use crate::settings::{Item, Keep, Settings, Target};
+use crate::shelf;
 
 /// Where they are, from the workspace's folder.
 pub const PATH: &str = "sim/tests/golden-digests.txt";

@@ -1,18 +1,18 @@
 //! A subject that takes memory without bound, and a source of its runs. What must hold: such a run
 //! is lost, alone, at the same place for any number of workers; nobody else's run is.
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
+use synod_builtin::primary_copy::PrimaryCopy;
+use synod_check::checkers::jury::Jury;
+use synod_core::run::{RunOutcome, RunSpec, run_judged};
 use synod_port::files::FileName;
+use synod_scenario::plan::Plan;
+use synod_scenario::plan::samples;
 
-use crate::check::jury::Jury;
-use crate::ids::Node;
-use crate::plan::Plan;
-use crate::run::{RunOutcome, RunSpec, run_judged};
-use crate::subject::primary_copy::PrimaryCopy;
-use crate::subject::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
-use crate::sweep::settings::Target;
-use crate::sweep::source::{Origin, Planned, Source};
-use crate::trace::event::Fact;
-use crate::world::testing;
+use crate::settings::Target;
+use crate::source::{Origin, Planned, Source};
 
 /// How it hoards, by the name of the scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -120,7 +120,7 @@ impl Source for Hoards {
         Ok(Planned {
             plan: Plan {
                 scenario: self.scenario(target)?,
-                ..testing::plan(3)
+                ..samples::plan(3)
             },
             subject: None,
             bug: None,
@@ -151,9 +151,9 @@ mod tests {
     use synod_reports::fingerprint::normalise;
 
     use super::*;
-    use crate::sweep::pool::{Place, Pool};
-    use crate::sweep::settings::{Item, Keep, Settings};
-    use crate::sweep::worker::work_from;
+    use crate::pool::{Place, Pool};
+    use crate::settings::{Item, Keep, Settings};
+    use crate::worker::work_from;
 
     /// What tells this program that it is to be a worker.
     const AS_A_WORKER: &str = "as-a-worker";

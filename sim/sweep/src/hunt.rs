@@ -5,19 +5,19 @@ use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use synod_check::checkers::jury::Jury;
+use synod_check::verdict::HARNESS;
 use synod_reports::hunt::{Count, Share};
 use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
-use crate::check::jury::Jury;
-use crate::sweep::ablation::ablate;
-use crate::sweep::cost::cpu_of_all;
-use crate::sweep::endings::HARNESS;
-use crate::sweep::pool::{Broken, Place};
-use crate::sweep::seeds::Seeds;
-use crate::sweep::settings::{Judges, Settings, Target};
-use crate::sweep::trials::{Detection, Trials, fails};
+use crate::ablation::ablate;
+use crate::cost::cpu_of_all;
+use crate::pool::{Broken, Place};
+use crate::seeds::Seeds;
+use crate::settings::{Judges, Settings, Target};
+use crate::trials::{Detection, Trials, fails};
 
 /// So many of a bug's detections are made again at a time, as they were and without the bug. At most so
 /// many are judged by clients alone, and ablated.
@@ -61,7 +61,8 @@ pub fn hunt<'a>(
 }
 
 /// The result of [`hunt_within`].
-pub(crate) struct Hunted {
+pub struct Hunted {
+    /// The runs and their detections.
     pub count: Count,
     /// Whether the CPU limit ended the search before the plan did.
     pub cpu_limit_reached: bool,
@@ -69,7 +70,7 @@ pub(crate) struct Hunted {
 
 /// Like [`hunt`], but stops searching once the runs have used `cpu_limit`. Detections made until
 /// then are still confirmed, and ablated if the plan asks for it.
-pub(crate) fn hunt_within<'a>(
+pub fn hunt_within<'a>(
     plan: &Plan,
     cpu_limit: Option<Duration>,
     halt: &AtomicBool,
@@ -284,11 +285,11 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::choices::Strategy;
-    use crate::sweep::fake::{Behaviour, Fake};
-    use crate::sweep::lost;
+    use crate::fake::{Behaviour, Fake};
+    use crate::lost;
     use synod_reports::ablation::Part;
     use synod_reports::fingerprint::fingerprint;
+    use synod_scenario::choices::Strategy;
 
     fn plan(seeds: Seeds, up_to: u64, until_found: bool) -> Plan {
         Plan {
@@ -420,7 +421,7 @@ mod tests {
     #[test]
     fn lost_runs_are_no_detections() {
         let mut count = Count::default();
-        for check in [lost::HANG, lost::CRASH] {
+        for check in [synod_check::verdict::HANG, synod_check::verdict::CRASH] {
             assert!(!add(
                 &mut count,
                 &lost::line("a", 1, check, String::new()),

@@ -5,35 +5,35 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use synod_adapter::catalog::{self, default_subject};
+use synod_adapter::process::ProbeLevel;
+use synod_check::checkers::jury::{CONTRACT, Jury};
+use synod_check::panics::caught;
+use synod_check::trace::tale::Line;
+use synod_check::verdict::HARNESS;
+use synod_check::verdict::{DETERMINISM, PANIC};
+use synod_core::blame::{is_in_crate, is_own};
+use synod_core::run::{self, Recording, RunOutcome, RunSpec};
+use synod_core::world::tally::Milestone;
 use synod_reports::fingerprint::split_site;
 use synod_reports::line::ResultLine;
 use synod_reports::page::html::html;
 use synod_reports::page::model::Page;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::tally::EXPECTED_FAILURE;
+use synod_scenario::plan::Plan;
+use synod_scenario::value::name;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::build;
-use crate::check::jury::{CONTRACT, Jury};
+use crate::cost::cpu_of_this;
+use crate::entry_counts;
+use crate::lost;
 use crate::page::run as page;
-use crate::panics::caught;
-use crate::panics::is_own;
-use crate::plan::Plan;
-use crate::run::{self, Recording, RunOutcome, RunSpec};
-use crate::scenario::value::name;
+use crate::settings::{Item, Judges, Keep, Settings};
 use crate::shrink::case::Goal;
-use crate::subject::catalog::{self, default_subject};
-use crate::subject::process::ProbeLevel;
-use crate::sweep::cost::cpu_of_this;
-use crate::sweep::endings::HARNESS;
-use crate::sweep::entry_counts;
-use crate::sweep::lost;
-use crate::sweep::settings::{Item, Judges, Keep, Settings};
-use crate::sweep::smaller::{Smaller, smaller};
-use crate::sweep::source::{Origin, Planned, Source, expected, leave_out, planned};
-use crate::trace::tale::Line;
-use crate::verdict::{DETERMINISM, PANIC};
-use crate::world::tally::Milestone;
+use crate::smaller::{Smaller, smaller};
+use crate::source::{Origin, Planned, Source, expected, leave_out, planned};
 
 /// What a job gave.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -357,7 +357,9 @@ fn own_up(record: &mut RunRecord) {
         .message
         .as_deref()
         .and_then(|message| split_site(message).1);
-    if record.check.as_deref() == Some(PANIC) && site.is_some_and(is_own) {
+    if record.check.as_deref() == Some(PANIC)
+        && site.is_some_and(|site| is_own(site) || is_in_crate(site, file!()))
+    {
         record.check = Some(HARNESS.to_owned());
     }
 }
@@ -412,10 +414,10 @@ fn guard(spec: &RunSpec, run: impl FnOnce() -> RunOutcome) -> RunOutcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::choices::Strategy;
-    use crate::sweep::fake::{Behaviour, Fake};
-    use crate::sweep::settings::Target;
-    use crate::sweep::shelf;
+    use crate::fake::{Behaviour, Fake};
+    use crate::settings::Target;
+    use crate::shelf;
+    use synod_scenario::choices::Strategy;
 
     fn line(behaviour: Behaviour, settings: &Settings, seed: u64) -> ResultLine {
         let item = Item {
@@ -566,7 +568,7 @@ mod tests {
         );
         let message = record.message.expect("has one");
         assert!(
-            message.starts_with("seed 1 is unlucky (sim/src/sweep/fake.rs:"),
+            message.starts_with("seed 1 is unlucky (sim/sweep/src/fake.rs:"),
             "{message}"
         );
     }
@@ -583,27 +585,27 @@ mod tests {
             record.check.unwrap_or_default()
         };
         assert_eq!(check("boom (engine/src/roles/acceptor.rs:7)"), "panic");
-        assert_eq!(check("boom (sim/src/subject/primary_copy.rs:7)"), "panic");
-        assert_eq!(check("boom (sim/src/world/network.rs:7)"), HARNESS);
+        assert_eq!(check("boom (sim/builtin/src/primary_copy.rs:7)"), "panic");
+        assert_eq!(check("boom (sim/core/src/world/network.rs:7)"), HARNESS);
     }
 
     #[test]
     fn a_reproducer_may_have_ended_by_what_no_checker_looks_for() {
-        let known = crate::glossary::names().endings;
+        let known = synod_core::glossary::names().endings;
         for ending in [
             HARNESS,
             DETERMINISM,
             EXPECTED_FAILURE,
-            lost::HANG,
-            lost::CRASH,
-            lost::OUT_OF_MEMORY,
+            synod_check::verdict::HANG,
+            synod_check::verdict::CRASH,
+            synod_check::verdict::OUT_OF_MEMORY,
         ] {
             assert!(known.contains(&ending), "{ending}");
         }
     }
 
     fn to_fail(expected: &str, at_least_ppm: u32) -> Plan {
-        let mut plan = crate::world::testing::plan(3);
+        let mut plan = synod_scenario::plan::samples::plan(3);
         (plan.checks.expect_failure, plan.checks.at_least_ppm) =
             (Some(expected.to_owned()), at_least_ppm);
         plan
@@ -611,7 +613,7 @@ mod tests {
 
     #[test]
     fn an_expectation_that_clients_cannot_see_need_not_fail_by_them() {
-        use crate::plan::{Expectation, Step, Verb, When};
+        use synod_scenario::plan::{Expectation, Step, Verb, When};
         let judge = |what, judging, verdict: Verdict| {
             let mut plan = to_fail("expectation", 1_000_000);
             let (within, throughout) = (None, None);
@@ -627,7 +629,7 @@ mod tests {
             let mut record = RunRecord::blank("a", 1, verdict);
             judge_expected(&plan, &Jury::default(), judging, &mut record)
         };
-        let hidden = || Expectation::NoLeader(crate::scenario::fault::Who::All);
+        let hidden = || Expectation::NoLeader(synod_scenario::fault::Who::All);
         let (all, client) = (run::Checks::All, run::Checks::Client);
         assert_eq!(
             [

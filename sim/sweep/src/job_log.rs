@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use synod_reports::github::without_commands;
 
 /// Returns `text` in a form that is safe to print. Outside of GitHub Actions it is unchanged.
-pub(crate) fn inert(text: &str) -> Cow<'_, str> {
+pub fn inert(text: &str) -> Cow<'_, str> {
     static IS_GITHUB: LazyLock<bool> =
         LazyLock::new(|| std::env::var_os("GITHUB_ACTIONS").is_some_and(|it| it == "true"));
     if *IS_GITHUB {

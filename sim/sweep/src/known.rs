@@ -7,7 +7,7 @@ use std::path::Path;
 use serde::Deserialize;
 use synod_reports::known::{Known, is_fingerprint};
 
-use crate::sweep::calendar::date;
+use crate::calendar::date;
 
 /// The file.
 #[derive(Deserialize)]

@@ -21,13 +21,15 @@
 pub mod ablation;
 pub mod applying;
 pub mod bench;
+pub mod bug_card;
+pub mod build;
 pub mod calendar;
 pub mod child;
 pub mod coordinator;
 pub mod cost;
-pub mod endings;
 mod entry_counts;
-#[cfg(test)]
+pub mod explain;
+#[doc(hidden)]
 pub mod fake;
 pub mod file;
 pub mod folder;
@@ -36,21 +38,25 @@ pub mod golden;
 pub mod hoarder;
 pub mod hunt;
 pub mod job;
-pub(crate) mod job_log;
+pub mod job_log;
 pub mod known;
 pub mod lost;
 pub mod memory;
 pub mod merge;
 pub mod old;
 pub mod order;
-pub(crate) mod outputs;
+pub mod outputs;
+pub mod page;
 pub mod pool;
+#[doc(hidden)]
+pub mod released;
 pub mod repeats;
 pub mod results;
 pub mod roster;
 pub mod seeds;
 pub mod settings;
 pub mod shelf;
+pub mod shrink;
 pub mod shrinking;
 pub mod smaller;
 pub mod source;
@@ -58,3 +64,8 @@ mod spent;
 pub mod trials;
 pub mod tryout;
 pub mod worker;
+
+#[cfg(test)]
+use synod_builtin as _;
+#[cfg(test)]
+synod_scenario::embed_workspace_scenarios!();

@@ -9,16 +9,8 @@
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 
-/// The check of a run that does not end.
-pub const HANG: &str = "hang";
-
 /// How a worker's line begins that says why it gives up a run.
 pub const ENDLESS: &str = "synod-worker endless: ";
-
-/// The check of a run that its worker died of.
-pub const CRASH: &str = "crash";
-
-pub use crate::verdict::OUT_OF_MEMORY;
 
 /// The line of a run that is lost.
 #[must_use]

@@ -1,7 +1,7 @@
 //! The memory of a worker: an address space of its own, so that a run that takes memory without
 //! bound ends at the same place on every machine, and ends alone.
 //!
-//! A run is held to [accounted bytes](crate::run::ACCOUNTED_BYTES_MAX) first, which is a matter of
+//! A run is held to [accounted bytes](synod_core::run::ACCOUNTED_BYTES_MAX) first, which is a matter of
 //! the run alone. This is for what accounts for nothing, or takes everything in a single step.
 
 /// Bytes that a worker may map, some fifty times what it uses. What the allocator reserves for

@@ -12,14 +12,14 @@ use synod_reports::fingerprint::fingerprint;
 use synod_reports::summary::{Cost, Summary};
 use synod_reports::tally::{Tally, said};
 
-use crate::sweep::folder::{
+use crate::folder::{
     self, Folder, REPRO, RunInfo, is_refused, of_failure, read_info, read_summary, repro_path,
 };
-use crate::sweep::outputs::OutputGuard;
-use crate::sweep::results::{Joined, Placed, results};
-use crate::sweep::roster::Roster;
-use crate::sweep::shrinking::keep_first;
-use crate::sweep::spent::Spent;
+use crate::outputs::OutputGuard;
+use crate::results::{Joined, Placed, results};
+use crate::roster::Roster;
+use crate::shrinking::keep_first;
+use crate::spent::Spent;
 
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -72,7 +72,7 @@ impl ShardFolder {
 }
 
 /// The readable shards of one sweep, which need not be all of them.
-pub(crate) struct ShardSet {
+pub struct ShardSet {
     /// Every path that was given, including those that were skipped.
     given: Vec<PathBuf>,
     shards: Vec<ShardFolder>,
@@ -292,11 +292,11 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::sweep::fake::{Behaviour, info, sweep_into};
-    use crate::sweep::folder::{SHRUNK, hold};
-    use crate::sweep::lost;
-    use crate::sweep::seeds::{Seeds, Shard};
-    use crate::sweep::shrinking::MOST;
+    use crate::fake::{Behaviour, info, sweep_into};
+    use crate::folder::{SHRUNK, hold};
+    use crate::lost;
+    use crate::seeds::{Seeds, Shard};
+    use crate::shrinking::MOST;
 
     fn run(path: &Path, shard: Option<Shard>) {
         sweep_into(
@@ -384,7 +384,12 @@ mod tests {
         let place = tempfile::tempdir().expect("a folder");
         let lost = |seed: u64| {
             let word = "x".repeat(1 + usize::try_from(seed).expect("a small one"));
-            lost::line("a", seed, lost::CRASH, format!("it died of {word}"))
+            lost::line(
+                "a",
+                seed,
+                synod_check::verdict::CRASH,
+                format!("it died of {word}"),
+            )
         };
         let most = MOST as u64;
         let shards: Vec<PathBuf> = (1..=2)

@@ -5,8 +5,8 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::sweep::calendar::is_run_id;
-use crate::sweep::folder::{RUN, hold};
+use crate::calendar::is_run_id;
+use crate::folder::{RUN, hold};
 
 /// Removes the oldest folders of sweeps below this one, so that `keep` are left, and says which. One
 /// that cannot be removed stays.
@@ -74,9 +74,9 @@ fn remove(folder: &Path) -> io::Result<()> {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
-    use crate::sweep::fake::{Behaviour, info, sweep_into};
-    use crate::sweep::folder::{Folder, link_latest};
-    use crate::sweep::seeds::Seeds;
+    use crate::fake::{Behaviour, info, sweep_into};
+    use crate::folder::{Folder, link_latest};
+    use crate::seeds::Seeds;
 
     /// Folders of sweeps from the first day of a month on, the last of them the latest.
     fn swept(runs: &Path, days: u32) -> Vec<PathBuf> {

@@ -9,7 +9,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io::{self, ErrorKind};
 use std::path::{Component, Path, PathBuf};
 
-use crate::sweep::file::staging_path;
+use crate::file::staging_path;
 
 /// The most dangling symbolic links that are followed in one path.
 const LINKS_MAX: usize = 40;
@@ -18,7 +18,7 @@ const LINKS_MAX: usize = 40;
 ///
 /// Each check takes the name of the option that the path came from, and returns a usage message
 /// if it refuses the path.
-pub(crate) struct OutputGuard {
+pub struct OutputGuard {
     inputs: Vec<PathBuf>,
     outputs: Vec<(&'static str, PathBuf)>,
     /// The resolved folders that the command creates before it writes any file.
@@ -133,7 +133,7 @@ fn is_same_file(_: &Path, _: &Path) -> bool {
 
 /// Returns the absolute path without links or `..`. Unlike [`fs::canonicalize`], this also works
 /// for a path that does not exist yet.
-pub(crate) fn resolve(path: &Path) -> PathBuf {
+pub fn resolve(path: &Path) -> PathBuf {
     let here = fs::canonicalize(".").unwrap_or_default();
     let mut links_left = LINKS_MAX;
     resolve_from(here, path, &mut links_left)

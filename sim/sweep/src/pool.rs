@@ -15,13 +15,14 @@ use std::sync::mpsc::{self, Sender};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::plan::length;
-use crate::sweep::child::{Child, Death, Heard};
-use crate::sweep::job::{Report, execute};
-use crate::sweep::lost;
-use crate::sweep::settings::{Item, Settings, Target};
-use crate::sweep::source::Source;
-use crate::sweep::worker::Said;
+use synod_scenario::plan::length;
+
+use crate::child::{Child, Death, Heard};
+use crate::job::{Report, execute};
+use crate::lost;
+use crate::settings::{Item, Settings, Target};
+use crate::source::Source;
+use crate::worker::Said;
 
 /// Items that a worker is handed at once, and how few it may have left before it gets more.
 const CHUNK: usize = 8;
@@ -264,7 +265,7 @@ impl Lane<'_> {
                 }
                 Heard::Gone => {
                     let death = child.last_words();
-                    let is_certain = death.check == lost::HANG;
+                    let is_certain = death.check == synod_check::verdict::HANG;
                     if started.is_some() && *suspect != Some(next) && !is_certain {
                         *suspect = Some(next);
                     } else {
@@ -305,8 +306,8 @@ impl Lane<'_> {
 #[cfg(all(test, unix))]
 mod tests {
     use super::*;
-    use crate::sweep::settings::Keep;
-    use crate::sweep::worker::MARK;
+    use crate::settings::Keep;
+    use crate::worker::MARK;
 
     /// A worker in a few lines of shell: it speaks the protocol, and does what `case` says about a
     /// number.

@@ -9,10 +9,10 @@ use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 use synod_reports::tally::{EXPECTED_FAILURE, Tally};
 
-use crate::sweep::folder::{Folder, repro_path};
-use crate::sweep::job::Report;
-use crate::sweep::roster::Roster;
-use crate::sweep::settings::{Item, Keep};
+use crate::folder::{Folder, repro_path};
+use crate::job::Report;
+use crate::roster::Roster;
+use crate::settings::{Item, Keep};
 
 /// Repeats that are to be made, shared with those who make them.
 pub type Waiting = Mutex<VecDeque<Item>>;
@@ -148,9 +148,9 @@ mod tests {
     use synod_reports::record::RunRecord;
 
     use super::*;
-    use crate::sweep::fake::info;
-    use crate::sweep::lost;
-    use crate::sweep::seeds::Seeds;
+    use crate::fake::info;
+    use crate::lost;
+    use crate::seeds::Seeds;
 
     #[test]
     fn of_a_run_that_dies_of_being_recorded_the_plan_is_kept() {
@@ -167,7 +167,7 @@ mod tests {
         let asked = || next(&waiting).expect("it is asked for").keep;
         repeats.ask(&tally);
         assert_eq!(asked(), Keep::Everything);
-        let died = lost::line("a", 0, lost::OUT_OF_MEMORY, String::new());
+        let died = lost::line("a", 0, synod_check::verdict::OUT_OF_MEMORY, String::new());
         let mut report = Report::new(FIRST, died);
         repeats.take(&tally, &folder, &report).expect("writes");
         assert!(repeats.repros.is_empty() && repeats.ask_again(&tally));

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use synod_reports::line::ResultLine;
 
-use crate::sweep::folder::{BESIDE, RESULTS, RunInfo};
-use crate::sweep::roster::Roster;
+use crate::folder::{BESIDE, RESULTS, RunInfo};
+use crate::roster::Roster;
 
 /// A line behind the place of its run, or what is wrong with it.
 pub type Placed = Result<(u64, ResultLine), String>;
@@ -117,12 +117,12 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::sweep::fake::info;
-    use crate::sweep::lost;
-    use crate::sweep::seeds::Seeds;
+    use crate::fake::info;
+    use crate::lost;
+    use crate::seeds::Seeds;
 
     fn line(name: &str, seed: u64) -> ResultLine {
-        lost::line(name, seed, lost::CRASH, String::new())
+        lost::line(name, seed, synod_check::verdict::CRASH, String::new())
     }
 
     /// What is read of these files.

@@ -3,8 +3,8 @@
 
 use synod_reports::line::ResultLine;
 
-use crate::sweep::folder::RunInfo;
-use crate::sweep::settings::Target;
+use crate::folder::RunInfo;
+use crate::settings::Target;
 
 /// The runs of a sweep or of its shard. Places count from 0 without gaps.
 #[derive(Clone, Copy, Debug)]
@@ -116,10 +116,10 @@ impl<'a> Roster<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sweep::lost;
-    use crate::sweep::seeds::{Seeds, Shard};
-    use crate::sweep::settings::Settings;
-    use crate::sweep::source::Selection;
+    use crate::lost;
+    use crate::seeds::{Seeds, Shard};
+    use crate::settings::Settings;
+    use crate::source::Selection;
 
     fn info(names: &[&str], once: &[(&str, u64)], shard: Option<Shard>) -> RunInfo {
         let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();

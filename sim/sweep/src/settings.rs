@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-
-use crate::check::jury::{CONTRACT, Jury};
-use crate::choices::Strategy;
-use crate::run::Checks;
-use crate::scenario::library::cell_of;
-use crate::subject::process::ProbeLevel;
+use synod_adapter::process::ProbeLevel;
+use synod_check::checkers::jury::{CONTRACT, Jury};
+use synod_core::run::Checks;
+use synod_scenario::choices::Strategy;
+use synod_scenario::library::cell_of;
 
 /// What `--beyond-contract` sets.
 pub const BEYOND_CONTRACT: &str = "network.beyond-contract=true";
@@ -78,7 +77,7 @@ pub struct Settings {
     #[serde(default)]
     pub set: Vec<String>,
     /// How many times as long as usual the runs are made by that, or, in a replay, are in a reproducer's plan; 0: as
-    /// usual. They may [take more](crate::plan::length).
+    /// usual. They may [take more](synod_scenario::plan::length).
     #[serde(default)]
     pub length: u32,
     /// Kinds of faults and rates of the weather that are taken out of each plan.

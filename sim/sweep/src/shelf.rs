@@ -3,30 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use synod_adapter::catalog::{self, default_subject};
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::process::Subject;
+use synod_check::checkers::jury::Jury;
+use synod_core::glossary::names;
+use synod_core::run::{RunOutcome, RunSpec, checks, run_counting};
 use synod_reports::record::NO_DIGEST;
+use synod_scenario::embedded;
+use synod_scenario::form::Repro;
+use synod_scenario::layers;
+use synod_scenario::library::{Library, Located, cell_of, located, resolve_with_warnings};
+use synod_scenario::load::load_all;
+use synod_scenario::mix::Mix;
+use synod_scenario::model::Scenario;
+use synod_scenario::plan::draw::{draw, entry_draws};
+use synod_scenario::plan::pin;
+use synod_scenario::plan::{EntryDraw, Plan};
+use synod_scenario::problem::LoadError;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::check::jury::Jury;
-use crate::glossary::names;
-use crate::ids::FaultNumber;
-use crate::plan::draw::{draw, entry_draws};
-use crate::plan::pin;
-use crate::plan::{EntryDraw, Plan};
-use crate::run::{RunOutcome, RunSpec, checks, run_counting};
-use crate::scenario::embedded;
-use crate::scenario::form::Repro;
-use crate::scenario::layers;
-use crate::scenario::library::{Library, Located, cell_of, located, resolve_with_warnings};
-use crate::scenario::load::load_all;
-use crate::scenario::mix::Mix;
-use crate::scenario::model::Scenario;
-use crate::scenario::problem::LoadError;
-use crate::subject::bug_card::{bugs, unknown};
-use crate::subject::catalog::{self, default_subject, engine_of_the_library};
-use crate::subject::process::Subject;
-use crate::sweep::applying::{lacking, of_others};
-use crate::sweep::settings::{Judges, Settings, Target};
-use crate::sweep::source::{Origin, Planned, Selection, Source, demand};
+use crate::applying::{lacking, of_others};
+use crate::bug_card::{bugs, unknown};
+use crate::settings::{Judges, Settings, Target};
+use crate::source::{Origin, Planned, Selection, Source, demand};
 
 /// The scenarios of a sweep, read once.
 struct Shelf {
@@ -102,7 +102,7 @@ pub fn select(settings: &Settings) -> Result<Selection, String> {
 
 /// The files that the scenarios of these settings are read from, including the files that they
 /// extend. A scenario that does not load is left out: [`open`] and [`select`] report it.
-pub(crate) fn input_files(settings: &Settings) -> Vec<PathBuf> {
+pub fn input_files(settings: &Settings) -> Vec<PathBuf> {
     let mut files = BTreeSet::new();
     if settings.scenarios.is_empty() {
         files.extend(Library::standard(&names()).iter().flat_map(Library::files));
@@ -116,7 +116,7 @@ pub(crate) fn input_files(settings: &Settings) -> Vec<PathBuf> {
 
 /// The warnings of the scenarios that `settings` select, one line each, without repeats. A scenario
 /// that does not load has none: [`select`] reports its errors.
-pub(crate) fn warnings(settings: &Settings) -> Vec<String> {
+pub fn warnings(settings: &Settings) -> Vec<String> {
     let names = names();
     let mut found = Vec::new();
     for argument in &settings.scenarios {
@@ -422,8 +422,8 @@ impl Source for Shelf {
         // The built-in scenarios have triggers that only the built-in engine is sure to reach.
         let file = cell_of(&scenario.name).0;
         let is_borrowed = scenario.subject.is_none()
-            && subject != engine_of_the_library().name()
-            && embedded::FILES.iter().any(|(name, _)| *name == file);
+            && Some(subject) != embedded::subject()
+            && embedded::files().iter().any(|(name, _)| *name == file);
         if is_borrowed || scenario.repro.is_some() {
             return Vec::new();
         }
@@ -501,7 +501,7 @@ fn check_names(settings: &Settings) -> Result<(), String> {
 fn check_jury(settings: &Settings) -> Result<(), String> {
     let asked = settings.judges.unwrap_or_default().checks();
     let judging: Vec<&str> = checks()
-        .filter(|name| crate::run::judges(name, asked, &Jury::default()))
+        .filter(|name| synod_core::run::judges(name, asked, &Jury::default()))
         .collect();
     for name in settings.only.named() {
         if !checks().any(|check| check == name) {

@@ -8,13 +8,13 @@ use std::{fs, io};
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
 
-use crate::sweep::file::put;
-use crate::sweep::folder::{Folder, RunInfo, SHRUNK, remove};
-use crate::sweep::job::Report;
-use crate::sweep::pool::{Broken, Place, Pool};
-use crate::sweep::roster::Roster;
-use crate::sweep::settings::{Item, Keep};
-use crate::sweep::smaller::Smaller;
+use crate::file::put;
+use crate::folder::{Folder, RunInfo, SHRUNK, remove};
+use crate::job::Report;
+use crate::pool::{Broken, Place, Pool};
+use crate::roster::Roster;
+use crate::settings::{Item, Keep};
+use crate::smaller::Smaller;
 
 /// So many failures at most are made small.
 pub const MOST: usize = 5;

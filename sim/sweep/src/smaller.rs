@@ -1,14 +1,14 @@
 //! A failing run, and what has to be known of it to make it small.
 
 use serde::{Deserialize, Serialize};
+use synod_core::run::RunSpec;
+use synod_scenario::form::Repro;
 
-use crate::run::RunSpec;
-use crate::scenario::form::Repro;
+use crate::shelf::repro_of;
 use crate::shrink::brief::Scribe;
 use crate::shrink::case::{Case, Goal, Spent};
 use crate::shrink::search::{Shrunk, shrink};
-use crate::sweep::shelf::repro_of;
-use crate::sweep::source::Origin;
+use crate::source::Origin;
 
 /// A run that was made small, in a worker.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -78,12 +78,12 @@ mod tests {
     use synod_reports::record::Verdict;
 
     use super::*;
-    use crate::subject::catalog::default_subject;
-    use crate::world::testing;
+    use synod_adapter::catalog::default_subject;
+    use synod_scenario::plan::samples;
 
     #[test]
     fn what_is_written_on_the_way_names_no_digest() {
-        let plan = testing::plan(3);
+        let plan = samples::plan(3);
         let origin = Origin {
             subject: default_subject().to_owned(),
             digest: "0123456789abcdef".to_owned(),

@@ -3,23 +3,23 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use synod_adapter::contract::Links;
+use synod_adapter::declared::Contract;
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::kit::cell;
+use synod_adapter::process::Subject;
+use synod_adapter::time::Span;
+use synod_check::checkers::jury::{EXPECTATION, Jury};
+use synod_core::glossary::library_subject;
+use synod_core::run::{Checks, RunOutcome, RunSpec};
+use synod_core::world::bookmark::is_shown;
+use synod_core::world::tally::{Effect, Milestone};
 use synod_reports::summary::Demand;
+use synod_scenario::choices::{CERTAIN, Strategy};
+use synod_scenario::fault::{Fault, Moment, Who};
+use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Step, Verb};
 
-use crate::check::jury::{EXPECTATION, Jury};
-use crate::choices::{CERTAIN, Strategy};
-use crate::ids::FaultNumber;
-use crate::plan::{Distribution, EntryDraw, Network, Plan, Step, Verb};
-use crate::run::{Checks, RunOutcome, RunSpec};
-use crate::scenario::fault::{Fault, Moment, Who};
-use crate::subject::catalog::engine_of_the_library;
-use crate::subject::contract::Links;
-use crate::subject::declared::Contract;
-use crate::subject::kit::cell;
-use crate::subject::process::Subject;
-use crate::sweep::settings::{Judges, Target};
-use crate::time::Span;
-use crate::world::bookmark::is_shown;
-use crate::world::tally::{Effect, Milestone};
+use crate::settings::{Judges, Target};
 
 /// What a reproducer says about itself, beside its plan.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -81,7 +81,7 @@ pub trait Source {
 
     /// Runs a plan.
     fn run(&mut self, spec: &RunSpec) -> RunOutcome {
-        crate::run::run(spec)
+        synod_core::run::run(spec)
     }
 
     /// As [`run`](Self::run), and stores in `effects` how often each fault of the plan took effect.
@@ -142,12 +142,12 @@ impl Selection {
 #[must_use]
 pub fn expected<'a>(plan: &'a Plan, jury: &Jury, judging: Checks) -> Option<&'a str> {
     let expected = plan.checks.expect_failure.as_deref()?;
-    let is_check = crate::run::checks().any(|check| check == expected);
+    let is_check = synod_core::run::checks().any(|check| check == expected);
     let is_hidden =
         |step: &Step| matches!(&step.verb, Verb::Expect { what, .. } if !what.is_client_visible());
     let in_part =
         expected == EXPECTATION && judging == Checks::Client && plan.script.iter().any(is_hidden);
-    (!is_check || crate::run::judges(expected, judging, jury) && !in_part).then_some(expected)
+    (!is_check || synod_core::run::judges(expected, judging, jury) && !in_part).then_some(expected)
 }
 
 /// What a plan's checks ask of all runs of its scenario together, when this is the subject.
@@ -262,7 +262,7 @@ fn are_anothers(aim: &str, own: &[&str]) -> bool {
         let mut files = files.iter();
         files.any(|file| file.starts_with(aim) || aim.starts_with(file))
     };
-    !aim.is_empty() && hits(engine_of_the_library().files()) && !hits(own)
+    !aim.is_empty() && library_subject().is_some_and(|it| hits(it.files())) && !hits(own)
 }
 
 /// Whether what a fault aims at can be made out in this subject, or in any. Messages that nobody can
@@ -353,18 +353,18 @@ fn weather(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Node;
-    use crate::plan::Expectation;
-    use crate::plan::{Step, When};
-    use crate::scenario::fault::{Aim, Boundary, MessageFault, Spots, Who};
-    use crate::subject::abd::Abd;
-    use crate::subject::ping::Ping;
-    use crate::subject::synod::Synod;
-    use crate::world::testing;
+    use synod_adapter::ids::Node;
+    use synod_builtin::abd::Abd;
+    use synod_builtin::paxos::Synod;
+    use synod_core::ping::Ping;
+    use synod_scenario::fault::{Aim, Boundary, MessageFault, Spots, Who};
+    use synod_scenario::plan::Expectation;
+    use synod_scenario::plan::samples;
+    use synod_scenario::plan::{Step, When};
 
     #[test]
     fn where_clients_judge_alone_no_fact_is_waited_for() {
-        let mut plan = testing::plan(3);
+        let mut plan = samples::plan(3);
         plan.checks.milestones = vec!["elected".to_owned(), "repaired".to_owned()];
         let asked = |judging| demand(&plan, Some(&Synod), &Jury::default(), judging).milestones;
         assert_eq!(asked(Checks::All), ["elected", "repaired"]);
@@ -373,7 +373,7 @@ mod tests {
 
     #[test]
     fn weather_is_judged_where_it_had_a_fair_chance() {
-        let mut plan = testing::with(&[
+        let mut plan = samples::with(&[
             (100, 100, Fault::Pause(Who::All)),
             (300, 100, Fault::Pause(Who::All)),
         ]);
@@ -394,7 +394,7 @@ mod tests {
             boundary: Boundary::Now,
         };
         let mut plan =
-            testing::with(&[(100, 100, Fault::Pause(Who::All)), (300, 100, kill.clone())]);
+            samples::with(&[(100, 100, Fault::Pause(Who::All)), (300, 100, kill.clone())]);
         plan.script.push(Step {
             when: When::After(Span(7)),
             verb: Verb::Inject {
@@ -425,7 +425,7 @@ mod tests {
             who: Who::All,
             by: 1,
         };
-        let plan = testing::with(&[(100, 100, Fault::Pause(voters)), (300, 0, jump)]);
+        let plan = samples::with(&[(100, 100, Fault::Pause(voters)), (300, 0, jump)]);
         let of = |subject| planned(&plan, subject, 0);
         assert_eq!(of(None), ["clock-jump", "pause"]);
         assert_eq!(of(Some(&Synod)), ["pause"]);
@@ -438,7 +438,7 @@ mod tests {
                 nth: None,
             };
             let fault = MessageFault::Lose(1_000_000);
-            let plan = testing::with(&[(100, 100, Fault::Messages { aim, fault })]);
+            let plan = samples::with(&[(100, 100, Fault::Messages { aim, fault })]);
             planned(&plan, Some(&Synod), 0)
         };
         assert_eq!(lost("accept"), ["lose"]);
@@ -462,7 +462,7 @@ mod tests {
             (kill("promise"), [true, false]),
             (Fault::MisdirectedWrite(Who::All), [true, false]),
         ] {
-            let plan = testing::with(&[(100, 100, fault)]);
+            let plan = samples::with(&[(100, 100, fault)]);
             let is_asked = |subject| !planned(&plan, Some(subject), 0).is_empty();
             assert_eq!([&Synod as &dyn Subject, &Abd].map(is_asked), asked);
         }
@@ -477,7 +477,7 @@ mod tests {
             verb,
             line: 0,
         };
-        let mut plan = testing::with(&[(100, 100, Fault::DiskStall(Who::All))]);
+        let mut plan = samples::with(&[(100, 100, Fault::DiskStall(Who::All))]);
         let waits = |what| Verb::Expect {
             what,
             within: Some(Span::from_secs(1)),
@@ -503,7 +503,7 @@ mod tests {
 
     #[test]
     fn reordering_is_judged_where_delays_spread() {
-        let mut plan = testing::plan(3);
+        let mut plan = samples::plan(3);
         let exponential = |mean| Distribution::Exponential {
             mean: Span::from_millis(mean),
             max: Span::from_millis(40),

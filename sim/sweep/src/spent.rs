@@ -10,7 +10,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 use synod_reports::summary::Cost;
 
-use crate::sweep::file::put;
+use crate::file::put;
 
 /// The file's name in a result folder.
 pub(super) const FILE: &str = "cost.json";
@@ -20,7 +20,7 @@ pub(super) const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A cost, and the number of runs that it was measured over.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Spent {
+pub struct Spent {
     pub runs: u64,
     pub cost: Cost,
 }

@@ -9,9 +9,9 @@ use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 use synod_reports::tally::failure_of;
 
-use crate::sweep::order::Reorder;
-use crate::sweep::pool::{Broken, Place, Pool};
-use crate::sweep::settings::{Item, Keep, Settings, Target};
+use crate::order::Reorder;
+use crate::pool::{Broken, Place, Pool};
+use crate::settings::{Item, Keep, Settings, Target};
 
 /// How and where they are made.
 pub struct Trials<'t, 'a> {

@@ -15,10 +15,10 @@ use synod_reports::FaultEntry;
 use synod_reports::line::ResultLine;
 use synod_reports::record::Verdict;
 
-use crate::sweep::pool::Broken;
-use crate::sweep::seeds::Seeds;
-use crate::sweep::settings::{Settings, Target};
-use crate::sweep::trials::{Trials, fails, is_without};
+use crate::pool::Broken;
+use crate::seeds::Seeds;
+use crate::settings::{Settings, Target};
+use crate::trials::{Trials, fails, is_without};
 
 /// What is tried.
 #[derive(Clone, Debug)]
@@ -315,9 +315,9 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::choices::Strategy;
-    use crate::sweep::fake::{Behaviour, Fake};
-    use crate::sweep::pool::Place;
+    use crate::fake::{Behaviour, Fake};
+    use crate::pool::Place;
+    use synod_scenario::choices::Strategy;
 
     fn of(behaviour: Behaviour, bugs: &[&str], until: Option<Instant>) -> Tryout {
         tried(behaviour, bugs, until, Settings::default())

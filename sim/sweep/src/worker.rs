@@ -2,7 +2,7 @@
 //!
 //! Its standard input holds the settings as a line of JSON, then a line for each [`Item`]. On
 //! standard output it says `start NUMBER SEED SCENARIO` before a run can go wrong, then `done` with
-//! the [`Report`](crate::sweep::job::Report) as JSON, or `fail` with the reason as a JSON string
+//! the [`Report`](crate::job::Report) as JSON, or `fail` with the reason as a JSON string
 //! when there is no such run. Each of these lines begins with [`MARK`]: others are what a subject
 //! prints. When its input ends, it ends, whatever it is doing.
 
@@ -10,15 +10,16 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use crate::plan::length;
-use crate::sweep::cost::{cpu_of_this, peak_rss_of_this};
-use crate::sweep::job::execute;
-use crate::sweep::lost::ENDLESS;
-use crate::sweep::memory;
-use crate::sweep::settings::{Item, Settings, Target};
-use crate::sweep::shelf;
-use crate::sweep::source::Source;
-use crate::vigil;
+use synod_core::vigil;
+use synod_scenario::plan::length;
+
+use crate::cost::{cpu_of_this, peak_rss_of_this};
+use crate::job::execute;
+use crate::lost::ENDLESS;
+use crate::memory;
+use crate::settings::{Item, Settings, Target};
+use crate::shelf;
+use crate::source::Source;
 
 /// How the lines begin that a worker says itself.
 pub const MARK: &str = "synod-worker ";
@@ -36,7 +37,7 @@ pub enum Said {
         scenario: String,
     },
     /// A job is done.
-    Done(Box<crate::sweep::job::Report>),
+    Done(Box<crate::job::Report>),
     /// There is no such run.
     Fail(String),
 }
@@ -189,8 +190,8 @@ fn say(word: &str, rest: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sweep::job::Report;
-    use crate::sweep::lost;
+    use crate::job::Report;
+    use crate::lost;
 
     #[test]
     fn lines_are_read_and_noise_is_not() {
@@ -202,7 +203,10 @@ mod tests {
         let marked = |line: &str| Said::parse(&format!("{MARK}{line}"));
         assert_eq!(marked("start 3 9 safety/a b"), Some(start));
         assert_eq!(Said::parse("start 3 9 safety/a b"), None);
-        let report = Report::new(3, lost::line("a", 9, lost::CRASH, "gone".to_owned()));
+        let report = Report::new(
+            3,
+            lost::line("a", 9, synod_check::verdict::CRASH, "gone".to_owned()),
+        );
         assert_eq!(
             marked(&format!("done {}", json(&report))),
             Some(Said::Done(Box::new(report)))

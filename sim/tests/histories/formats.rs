@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde_json::{Value, json};
-use synod_sim::check::linearizability::budget::Budget;
-use synod_sim::check::linearizability::check::Verdict;
-use synod_sim::check::linearizability::models::check_data_type;
-use synod_sim::history::input::{DataType, HistoryReader, Nil, ReadOptions};
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::check::Verdict;
+use synod_linearizability::checker::models::check_data_type;
+use synod_linearizability::history::input::{DataType, HistoryReader, Nil, ReadOptions};
 
 #[derive(Clone)]
 struct Operation {

@@ -2,7 +2,7 @@
 
 use synod_bench::{Counts, Workload, bytes, typed};
 use synod_reports::figure::Figure;
-use synod_sim::sweep::bench::alone::seconds_of;
+use synod_sweep::bench::alone::seconds_of;
 
 use super::goals::{BOOT, COMMANDS};
 

@@ -6,18 +6,18 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde::{Deserialize, Serialize};
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::check::{ByKey, Verdict, check};
+use synod_linearizability::checker::generate::{Shape, generate};
+use synod_linearizability::checker::partition::Renumber;
+use synod_linearizability::checker::register::RegisterMachine;
+use synod_linearizability::checker::search::{Ending, Remember, search};
+use synod_linearizability::history::input::{Format, Model, read};
+use synod_linearizability::history::recorded::History;
 use synod_reports::figure::Figure;
-use synod_sim::check::linearizability::budget::Budget;
-use synod_sim::check::linearizability::check::{ByKey, Verdict, check};
-use synod_sim::check::linearizability::generate::{Shape, generate};
-use synod_sim::check::linearizability::partition::Renumber;
-use synod_sim::check::linearizability::register::RegisterMachine;
-use synod_sim::check::linearizability::search::{Ending, Remember, search};
-use synod_sim::history::input::{Format, Model, read};
-use synod_sim::history::recorded::History;
-use synod_sim::sweep::bench::alone::seconds_of;
-use synod_sim::sweep::child::KEEPS_MEMORY;
-use synod_sim::sweep::cost::peak_rss_of_this;
+use synod_sweep::bench::alone::seconds_of;
+use synod_sweep::child::KEEPS_MEMORY;
+use synod_sweep::cost::peak_rss_of_this;
 
 /// Who is to decide a generated history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

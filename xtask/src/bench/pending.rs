@@ -4,17 +4,17 @@
 use std::fs;
 use std::path::Path;
 
-use synod_sim::check::linearizability::budget::Budget;
-use synod_sim::check::linearizability::check::{ByKey, Verdict, check};
-use synod_sim::check::linearizability::depth::depth_first;
-use synod_sim::check::linearizability::partition::{Partition, Renumber};
-use synod_sim::check::linearizability::pending::{Known, all};
-use synod_sim::check::linearizability::plain::plain;
-use synod_sim::check::linearizability::register::RegisterMachine;
-use synod_sim::check::linearizability::search::{Ending, Remember, search};
-use synod_sim::history::jsonl;
-use synod_sim::history::recorded::History;
-use synod_sim::sweep::bench::alone::seconds_of;
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::check::{ByKey, Verdict, check};
+use synod_linearizability::checker::depth::depth_first;
+use synod_linearizability::checker::partition::{Partition, Renumber};
+use synod_linearizability::checker::pending::{Known, all};
+use synod_linearizability::checker::plain::plain;
+use synod_linearizability::checker::register::RegisterMachine;
+use synod_linearizability::checker::search::{Ending, Remember, search};
+use synod_linearizability::history::jsonl;
+use synod_linearizability::history::recorded::History;
+use synod_sweep::bench::alone::seconds_of;
 
 /// Prints a line for each; or writes them into a folder, the verdict at the end of the name.
 ///

@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use synod_adapter::time::Span;
+use synod_core::glossary::names;
 use synod_reports::figure::Figure;
-use synod_sim::glossary::names;
-use synod_sim::scenario::load::parse;
-use synod_sim::sweep::bench::alone::Work;
-use synod_sim::time::Span;
+use synod_scenario::load::parse;
+use synod_sweep::bench::alone::Work;
 
 /// What five replicas go through; its run is the one that is copied, too.
 const FIVE_REPLICAS: &str = include_str!("five-replicas.toml");
@@ -169,16 +169,16 @@ mod tests {
     #[test]
     fn the_frozen_scenario_can_be_read() {
         let work = alone(&WHOLE).expect("it can");
-        let plan = synod_sim::plan::draw::draw(&work.scenario, 1);
+        let plan = synod_scenario::plan::draw::draw(&work.scenario, 1);
         assert_eq!(plan.cluster.replicas, 5);
         assert!(plan.nemesis.len() > 5, "{} faults", plan.nemesis.len());
     }
 
     #[test]
     fn every_fault_kind_has_a_rate_and_a_lower_one_is_found() {
-        use synod_sim::subject::catalog::{default_subject, find};
-        use synod_sim::subject::contract::Links;
-        use synod_sim::world::tally::Effect;
+        use synod_adapter::catalog::{default_subject, find};
+        use synod_adapter::contract::Links;
+        use synod_core::world::tally::Effect;
         // What is told is never drawn, and the mix's subject does not read the wall clock and has no
         // sessions that could end.
         let subject = find(default_subject()).expect("it is there");

@@ -146,7 +146,7 @@ fn strange(out: &Path) -> Result<PathBuf, String> {
         page.clone().into_os_string(),
     ];
     let program = [OsString::from("synod")];
-    match synod_sim::cli::main(program.into_iter().chain(arguments).chain(files)) {
+    match synod_cli::main(program.into_iter().chain(arguments).chain(files)) {
         1 => Ok(page),
         status => Err(format!("check-history of a bad history ends with {status}")),
     }
@@ -175,7 +175,7 @@ fn traced(options: &[&str], page: &Path) -> u8 {
     let arguments = arguments.map(OsString::from).into_iter();
     let page = page.to_owned().into_os_string();
     let options = options.iter().map(OsString::from);
-    synod_sim::cli::main(arguments.chain([page]).chain(options))
+    synod_cli::main(arguments.chain([page]).chain(options))
 }
 
 fn timed<T>(what: &str, action: impl FnOnce() -> Result<T, String>) -> Result<T, String> {

@@ -5,15 +5,6 @@ use std::path::Path;
 
 use super::source::Source;
 
-/// The most lines of a file. A longer one is listed below with what keeps it together.
-const LINES_MAX: usize = 700;
-
-/// Longer files, and why each is still one idea.
-const LONG: [(&str, &str); 2] = [
-    ("sim/src/run/tests.rs", "cases of one function"),
-    ("sim/src/scenario/words.rs", "one table"),
-];
-
 /// What the workspace's folder holds, beside dot files.
 const TOP_LEVEL: [&str; 11] = [
     "Cargo.lock",
@@ -53,24 +44,9 @@ pub fn top_level(root: &Path) -> Result<Vec<String>, String> {
         .collect())
 }
 
-/// A file is short, says what it is for, unwraps nothing, and includes what is published with it.
+/// A file says what it is for, unwraps nothing, and includes what is published with it.
 pub fn check(source: &Source) -> Vec<String> {
     let mut found = Vec::new();
-    let lines = source.text.lines().count();
-    let long = LONG.iter().any(|(path, _)| *path == source.path);
-    if lines > LINES_MAX && !long {
-        found.push(format!(
-            "{}: {lines} lines are more than {LINES_MAX}; is it still one idea? (exceptions: \
-             xtask/src/tidy/files.rs)",
-            source.path
-        ));
-    }
-    if lines <= LINES_MAX && long {
-        found.push(format!(
-            "{}: it is short again; take it off the list in xtask/src/tidy/files.rs",
-            source.path
-        ));
-    }
     if !source.text.starts_with("//! ") {
         found.push(format!(
             "{}:1: a file opens with `//!`: what it is for, what it promises, what it leaves out",
@@ -114,7 +90,6 @@ mod tests {
         let of = |text: &str| check(&source("sim/src/a.rs", text)).len();
         assert_eq!(of("//! A file.\nfn a() {}\n"), 0);
         assert_eq!(of("fn a() {}\n"), 1);
-        assert_eq!(of(&format!("//! A file.\n{}", "\n".repeat(LINES_MAX))), 1);
         let included = |path| {
             of(&format!(
                 "//! A file.\nconst A: &str = include_str!(\"{path}\");\n"

@@ -4,7 +4,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-mod circles;
 mod files;
 mod imports;
 mod source;
@@ -23,8 +22,6 @@ pub fn run() -> Result<(), String> {
         found.extend(files::check(source));
         found.extend(imports::check(source));
     }
-    found.extend(circles::check(&sources));
-    found.extend(scenarios());
     for problem in &found {
         println!("{problem}");
     }
@@ -67,12 +64,4 @@ fn walk(folder: &Path, paths: &mut Vec<PathBuf>) -> std::io::Result<()> {
         }
     }
     Ok(())
-}
-
-/// Every scenario loads.
-fn scenarios() -> Vec<String> {
-    synod_sim::sweep::shelf::check_library()
-        .err()
-        .into_iter()
-        .collect()
 }

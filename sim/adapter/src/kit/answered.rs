@@ -3,9 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::operation::Return;
-use crate::subject::kit::dialect::{read_return, write_return};
-use crate::subject::kit::frame::{Packed, pack, unpack};
+use synod_linearizability::history::operation::Return;
+
+use crate::kit::dialect::{read_return, write_return};
+use crate::kit::frame::{Packed, pack, unpack};
 
 /// What is known of a request.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,6 +1,6 @@
 //! What can go wrong around every engine that only orders commands, to be planted.
 
-use crate::subject::process::Card;
+use crate::process::Card;
 
 /// All of them.
 pub const BUGS: [Card; 3] = [MESSAGES_BEFORE_SYNC, APPLIES_TWICE, READS_ASK_NOBODY];

@@ -13,8 +13,8 @@ use std::collections::VecDeque;
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
-use crate::subject::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack, unsealed};
-use crate::subject::process::Output;
+use crate::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack, unsealed};
+use crate::process::Output;
 
 /// How the names of its files begin: of those that count, and of one that is being written.
 pub const FILES: [&str; 2] = ["cell", "next"];

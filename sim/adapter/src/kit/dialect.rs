@@ -1,12 +1,12 @@
 //! A client protocol for engines that have none: requests and replies as bytes with a checksum, and
 //! commands as bytes for a log.
 
+use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::Bytes;
 
-use crate::history::operation::{Action, Call, Return};
 use crate::ids::{Client, Node};
-use crate::subject::kit::frame::{Packed, pack, sealed, unpack, unsealed};
-use crate::subject::process::{Answer, Dialect, Output, Refusal, Session};
+use crate::kit::frame::{Packed, pack, sealed, unpack, unsealed};
+use crate::process::{Answer, Dialect, Output, Refusal, Session};
 
 /// The dialect. A replica reads what comes with [`request`], and answers with [`reply`].
 #[derive(Clone, Copy, Debug)]
@@ -273,7 +273,7 @@ fn frame(words: &[u64], texts: &[&[u8]]) -> Bytes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::operation::Text;
+    use synod_linearizability::history::operation::Text;
 
     const DIALECT: Plain = Plain::WITH_SESSIONS;
 

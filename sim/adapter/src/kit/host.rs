@@ -3,14 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::operation::{Return, Text};
+use synod_linearizability::history::operation::{Return, Text};
+
+use crate::fact::{Fact, value_hash};
 use crate::ids::{Client, Node};
-use crate::subject::kit::bugs::APPLIES_TWICE;
-use crate::subject::kit::dialect::reply;
-use crate::subject::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack};
-use crate::subject::kit::machine::{Came, Machine, Proposal};
-use crate::subject::process::{Answer, Card, Output, Session};
-use crate::trace::event::{Fact, value_hash};
+use crate::kit::bugs::APPLIES_TWICE;
+use crate::kit::dialect::reply;
+use crate::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack};
+use crate::kit::machine::{Came, Machine, Proposal};
+use crate::process::{Answer, Card, Output, Session};
 
 /// What a message is, for stories, aimed faults and roles. No engine sees it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -304,7 +305,7 @@ pub(super) fn label_of(bytes: &[u8]) -> Option<(Head, &[u8])> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::operation::{Action, Call};
+    use synod_linearizability::history::operation::{Action, Call};
 
     #[test]
     fn a_label_is_read_as_it_was_written() {

@@ -1,7 +1,7 @@
 //! What an engine calls the replicas, when it does not count them from 0.
 
 use crate::ids::Node;
-use crate::subject::process::Setup;
+use crate::process::Setup;
 
 /// Ids that lie so far apart, from the first on: with 10, they are 10, 20, 30. An engine that takes an id
 /// for an index is found out by any number but 1.

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 
-use crate::subject::process::Output;
+use crate::process::Output;
 
 /// The outputs that wait.
 #[derive(Clone, Debug, Default)]

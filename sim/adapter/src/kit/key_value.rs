@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::history::operation::{Action, Call, Return, Text};
-use crate::subject::kit::frame::{Packed, pack, unpack};
+use crate::kit::frame::{Packed, pack, unpack};
 
 /// The store.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -6,12 +6,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::history::operation::{Call, Return, Text};
+use synod_linearizability::history::operation::{Call, Return, Text};
+
 use crate::ids::Client;
-use crate::subject::kit::answered::{Answered, Before};
-use crate::subject::kit::dialect::{read_call, write_call};
-use crate::subject::kit::frame::{Packed, pack, unpack};
-use crate::subject::kit::key_value::KeyValue;
+use crate::kit::answered::{Answered, Before};
+use crate::kit::dialect::{read_call, write_call};
+use crate::kit::frame::{Packed, pack, unpack};
+use crate::kit::key_value::KeyValue;
 
 /// A client's request as a command of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,8 +1,8 @@
 //! The log of an engine that wants its storage at hand: in memory, with a snapshot, and with what of
-//! it the disk does not have yet. A [`Cell`](crate::subject::kit::cell::Cell) takes that, and gives
+//! it the disk does not have yet. A [`Cell`](crate::kit::cell::Cell) takes that, and gives
 //! it back at the next boot.
 
-use crate::subject::kit::frame::{Packed, pack, unpack};
+use crate::kit::frame::{Packed, pack, unpack};
 
 /// The log: entries without gaps, from some index on.
 #[derive(Clone, Debug)]

@@ -1,27 +1,27 @@
 //! A replicated key-value store around an engine that puts commands into one order and knows no
 //! clients, as most crates of consensus are. What is left for an adapter is the engine itself:
 //! a [`ReplicatedLog`]. Requests and answers, retries, reads, the disk, and what has to wait for it
-//! are here, and [`Served`](crate::subject::kit::served::Served) is the subject.
+//! are here, and [`Served`](crate::kit::served::Served) is the subject.
 
 use std::ops::RangeInclusive;
 
+use synod_linearizability::history::operation::{Action, Call};
 use synod_port::files::FileName;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::history::operation::{Action, Call};
+use crate::contract::{Clocks, Links, majorities};
+use crate::fact::Fact;
+use crate::ids::REPLICAS_MAX;
 use crate::ids::{Client, Node};
-use crate::scenario::own::OwnSetting;
-use crate::scenario::select::REPLICAS_MAX;
-use crate::subject::contract::{Clocks, Links, majorities};
-use crate::subject::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
-use crate::subject::kit::cell::{Cell, Told};
-use crate::subject::kit::dialect::{Request, reply, request};
-use crate::subject::kit::frame::unsealed;
-use crate::subject::kit::host::{Host, Leaves, Read, label_of};
-use crate::subject::kit::machine::Proposal;
-use crate::subject::kit::voters;
-use crate::subject::process::{Answer, Card, Input, Now, Output, Process, Refusal, Setup};
-use crate::trace::event::Fact;
+use crate::kit::bugs::{MESSAGES_BEFORE_SYNC, READS_ASK_NOBODY};
+use crate::kit::cell::{Cell, Told};
+use crate::kit::dialect::{Request, reply, request};
+use crate::kit::frame::unsealed;
+use crate::kit::host::{Host, Leaves, Read, label_of};
+use crate::kit::machine::Proposal;
+use crate::kit::voters;
+use crate::process::{Answer, Card, Input, Now, Output, Process, Refusal, Setup};
+use crate::settings::OwnSetting;
 
 /// The engine's side. After each call [`settle`](Self::settle) follows, and
 /// [`store`](Self::store) when the disk is free.
@@ -53,16 +53,16 @@ pub trait ReplicatedLog: Sized + 'static {
     /// Whether it tries to lead [when it is asked](Self::on_campaign).
     const CAMPAIGNS_WHEN_ASKED: bool = false;
 
-    /// As [`Subject::patience`](crate::subject::process::Subject::patience).
+    /// As [`Subject::patience`](crate::process::Subject::patience).
     const PATIENCE: u32 = 1;
 
-    /// As [`Subject::has_leader`](crate::subject::process::Subject::has_leader).
+    /// As [`Subject::has_leader`](crate::process::Subject::has_leader).
     const HAS_LEADER: bool = true;
 
-    /// As [`Subject::catches_up_from_peers`](crate::subject::process::Subject::catches_up_from_peers).
+    /// As [`Subject::catches_up_from_peers`](crate::process::Subject::catches_up_from_peers).
     const CATCHES_UP_FROM_PEERS: bool = false;
 
-    /// As [`Subject::quorums`](crate::subject::process::Subject::quorums), while the voters do not change.
+    /// As [`Subject::quorums`](crate::process::Subject::quorums), while the voters do not change.
     fn quorums(setup: &Setup) -> Vec<Vec<Node>> {
         majorities(setup.replicas)
     }
@@ -417,10 +417,10 @@ impl<L: ReplicatedLog> Process for Service<L> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::operation::Return;
-    use crate::subject::kit::dialect::Plain;
-    use crate::subject::kit::host::Leaves;
-    use crate::subject::process::{Dialect, Session};
+    use crate::kit::dialect::Plain;
+    use crate::kit::host::Leaves;
+    use crate::process::{Dialect, Session};
+    use synod_linearizability::history::operation::Return;
     use synod_port::files::{DiskOk, OpId};
 
     /// A log of one replica: a command is decided when it comes.
@@ -483,9 +483,9 @@ mod tests {
             let setup = Setup {
                 cluster: 1,
                 replicas: 1,
-                knobs: crate::plan::Knobs::default(),
+                knobs: crate::settings::Knobs::default(),
                 bug: bug.map(str::to_owned),
-                probe: crate::subject::process::ProbeLevel::Full,
+                probe: crate::process::ProbeLevel::Full,
             };
             let mut world = Self(Box::new(Service::<Alone>::new(&setup, Node(0))), Vec::new());
             assert_eq!(world.step(Input::Boot { entropy: [7; 32] }), []);
@@ -617,7 +617,7 @@ mod tests {
     #[test]
     fn where_drift_is_bounded_a_pause_loses_no_tick() {
         let mut world = World::new(None);
-        let mono = 10 * crate::plan::Knobs::default().heartbeat.0;
+        let mono = 10 * crate::settings::Knobs::default().heartbeat.0;
         let mut out = Vec::new();
         world
             .0

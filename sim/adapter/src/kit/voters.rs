@@ -4,11 +4,11 @@
 //! Any of them may be asked for, one alone or none of those that vote now, and at any replica, whether it
 //! leads or not. So no set of replicas short of all is sure to be a quorum, and [`Served`] declares that.
 //!
-//! [`Served`]: crate::subject::kit::served::Served
+//! [`Served`]: crate::kit::served::Served
 
 use crate::ids::Node;
-use crate::scenario::own::OwnSetting;
-use crate::subject::process::Setup;
+use crate::process::Setup;
+use crate::settings::OwnSetting;
 
 /// For the [settings](super::service::ReplicatedLog::SETTINGS) of an engine that can
 /// [change who votes](super::service::ReplicatedLog::on_voters).

@@ -2,7 +2,7 @@
 
 use synod_port::files::FileName;
 
-use crate::panics::MISUSE;
+use crate::process::MISUSE;
 
 /// What a message commits its sender to, for checkers, and what a person would call it.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -1,8 +1,7 @@
 //! The engine's planted bugs, as the command lists them.
 
+use synod_adapter::process::Card;
 use synod_engine::bugs::Bug;
-
-use crate::subject::process::Card;
 
 /// All of them, in the order of their components.
 #[must_use]

@@ -4,15 +4,14 @@
 //! so that both ways are exercised. A read's nonce carries its session and number, so that the
 //! answer finds its request.
 
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Answer, CLUSTER, Dialect, Refusal, Session};
 use synod_engine::codec::request::{decode_reply, decode_request, encode_request};
 use synod_engine::ids::{ClusterId, Sequence, SessionId};
 use synod_engine::key_value::{Operation, Returned};
 use synod_engine::message::{Outcome, Request, RequestId};
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_port::files::Bytes;
-
-use crate::history::operation::{Action, Call, Return, Text};
-use crate::ids::Node;
-use crate::subject::process::{Answer, CLUSTER, Dialect, Refusal, Session};
 
 /// Marks the nonce of a read; the rest is the session and, below it, the request's number.
 const READ: u64 = 1 << 63;

@@ -4,6 +4,11 @@ pub mod bug_cards;
 pub mod dialect;
 pub mod reader;
 
+use synod_adapter::fact::{Fact, value_hash};
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::process::{
+    Card, Dialect, Facts, Input, Now, Output, ProbeLevel, Process, Reader, Setup, Subject,
+};
 use synod_engine::bugs::Bug;
 use synod_engine::config::Config;
 use synod_engine::fact::Fact as EngineFact;
@@ -14,12 +19,6 @@ use synod_engine::node::Node as EngineNode;
 use synod_engine::probe::{BugsOnly, Full, Probe};
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
-
-use crate::ids::{Client, Node};
-use crate::subject::process::{
-    Card, Dialect, Facts, Input, Now, Output, ProbeLevel, Process, Reader, Setup, Subject,
-};
-use crate::trace::event::{Fact, value_hash};
 
 /// The multi-Paxos engine.
 pub struct Synod;
@@ -83,6 +82,10 @@ impl Subject for Synod {
     }
 
     fn snapshots_when_asked(&self) -> bool {
+        true
+    }
+
+    fn is_probe_independent(&self) -> bool {
         true
     }
 
@@ -196,8 +199,8 @@ impl<P: Watch> Process for Host<P> {
             Input::Snapshot => io::Input::Snapshot,
             Input::Deadline => io::Input::Deadline,
             Input::Disk { op, result } => io::Input::Disk { op, result },
-            // Its links are datagrams.
-            Input::Connected { .. } | Input::Disconnected { .. } => return,
+            // The engine uses datagrams, so it gets no connection events.
+            _ => return,
         };
         let connections = &self.connections;
         self.node.step(now, input, &mut Port { out, connections });

@@ -22,12 +22,12 @@ mod sectors;
 mod snapshots;
 
 use crc_fast::crc32_iscsi;
-
-use crate::subject::process::{
+use synod_adapter::fact::value_hash;
+use synod_adapter::process::{
     Acknowledged, Claim, Description, MediaReader, Promise, Reader, Report,
 };
-use crate::subject::synod::reader::media::Media;
-use crate::trace::event::value_hash;
+
+use crate::paxos::reader::media::Media;
 
 /// Where a frame's parts begin.
 mod at {

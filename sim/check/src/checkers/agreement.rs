@@ -1,12 +1,13 @@
 //! Agreement: no two replicas, and no two boots of one, ever take different values for chosen in a
 //! slot. From facts alone.
 
-use crate::check::checker::Checker;
-use crate::check::chunked::Chunked;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
-use crate::ids::Node;
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::chunked::Chunked;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
 
 /// What was first reported of a slot.
 #[derive(Clone, Copy, Default, Debug)]

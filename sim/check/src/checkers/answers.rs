@@ -6,14 +6,14 @@
 //! A read is not remembered by a session; asked twice, it may see two states, and only has to stay a
 //! read. Where there are no sessions a request may be done twice, and only a refusal binds.
 
+use synod_adapter::ids::Client;
+use synod_linearizability::history::operation::Return;
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::check::checker::Checker;
-use crate::check::chunked::BySession;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
-use crate::history::operation::Return;
-use crate::ids::Client;
+use crate::checkers::checker::Checker;
+use crate::checkers::chunked::BySession;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
 use crate::trace::event::Outcome;
 
 /// What was heard of a request.
@@ -131,7 +131,7 @@ fn hash(result: &Return) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::operation::Text;
+    use synod_linearizability::history::operation::Text;
 
     fn ok(result: Return, place: (u64, u16)) -> Outcome {
         Outcome::Ok {

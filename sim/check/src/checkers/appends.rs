@@ -11,8 +11,9 @@ use std::collections::BTreeMap;
 use std::ops::Bound;
 use std::rc::Rc;
 
-use crate::check::signal::Finding;
-use crate::history::operation::{Action, Call, Return, Text};
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
+
+use crate::checkers::signal::Finding;
 use crate::trace::event::Outcome;
 
 /// What is known of a tag.

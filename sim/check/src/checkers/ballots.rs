@@ -3,11 +3,12 @@
 //!
 //! A promise that was in memory only may be forgotten by a restart; one that is durable may not.
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{BallotWord, Finding, Hears, Signal, of_node};
-use crate::subject::process::Durable;
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+use synod_adapter::process::Durable;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
 
 /// One replica.
 #[derive(Clone, Copy, Default, Debug)]
@@ -102,7 +103,7 @@ impl Checker for Ballots {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Node;
+    use synod_adapter::ids::Node;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
         let (ghost, mut ballots) = (Ghost::new(3, true), Ballots::new(3));

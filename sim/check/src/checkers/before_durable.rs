@@ -1,11 +1,12 @@
 //! No message before its durable record: a promise leaves a replica only when it is on its media,
 //! and so does word of a vote, which rests on a durable promise at least as high as well.
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{BallotWord, Finding, Hears, Signal};
-use crate::ids::Node;
-use crate::subject::process::Claim;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Claim;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
 
 /// The checker.
 #[derive(Clone, Debug)]
@@ -67,7 +68,7 @@ impl BeforeDurable {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::process::{Durable, Promise};
+    use synod_adapter::process::{Durable, Promise};
 
     #[test]
     fn a_promise_and_a_vote_leave_after_their_records() {

@@ -3,9 +3,10 @@
 //!
 //! A checker never influences a run, and it builds no text until something is wrong.
 
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
-use crate::ids::Node;
+use synod_adapter::ids::Node;
+
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
 
 /// One property.
 pub trait Checker: Clone {

@@ -2,11 +2,12 @@
 //! same slots and has the same state. From facts alone; whoever ends the run gives them the time to
 //! catch up.
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal, of_node};
-use crate::ids::Node;
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal, of_node};
 
 /// What a replica has applied in its present boot.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]

@@ -2,10 +2,11 @@
 //! and every slot below, is chosen on the media of a majority, as the ghost sees them at that
 //! instant. Reads rest on what they saw.
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
-use crate::subject::process::Acknowledged;
+use synod_adapter::process::Acknowledged;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
 
 /// The checker.
 #[derive(Clone, Debug)]
@@ -53,8 +54,8 @@ impl Checker for Durability {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Node;
-    use crate::subject::process::Durable;
+    use synod_adapter::ids::Node;
+    use synod_adapter::process::Durable;
 
     #[test]
     fn a_reply_rests_on_a_majority_of_media() {

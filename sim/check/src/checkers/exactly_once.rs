@@ -1,15 +1,16 @@
 //! Exactly once: a request of a session, by its sequence, is executed at one place of the log only,
 //! on all replicas and in all boots, and whatever acknowledges it names that place. From the
-//! clients alone: appended tags show once ([`appends`](crate::check::appends)).
+//! clients alone: appended tags show once ([`appends`](crate::checkers::appends)).
 
-use crate::check::appends::Appends;
-use crate::check::checker::Checker;
-use crate::check::chunked::BySession;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
-use crate::ids::Node;
-use crate::subject::process::Acknowledged;
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Acknowledged;
+
+use crate::checkers::appends::Appends;
+use crate::checkers::checker::Checker;
+use crate::checkers::chunked::BySession;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
 
 /// A place of the log, and who first said so; the default is none.
 #[derive(Clone, Copy, Default, Debug)]

@@ -14,13 +14,14 @@
 //!
 //! It leaves out the membership: the configuration is all replicas.
 
-use crate::check::chunked::Chunked;
-use crate::check::grants::Grants;
-use crate::check::signal::{BallotWord, Finding, Hears, Signal, of_node};
-use crate::check::tallies::{Refused, Tallies, Tally};
-use crate::ids::Node;
-use crate::subject::process::{Claim, Durable};
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Claim, Durable};
+
+use crate::checkers::chunked::Chunked;
+use crate::checkers::grants::Grants;
+use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
+use crate::checkers::tallies::{Refused, Tallies, Tally};
 
 /// A slot's chosen value; at no ballot: nothing is chosen.
 #[derive(Clone, Copy, Default, Debug)]

@@ -7,9 +7,10 @@
 
 use std::rc::Rc;
 
-use crate::check::signal::BallotWord;
-use crate::ids::Node;
-use crate::subject::process::{Promise, Report};
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Promise, Report};
+
+use crate::checkers::signal::BallotWord;
 
 /// A page of a promise that was sent.
 #[derive(Clone, Debug)]

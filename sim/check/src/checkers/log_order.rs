@@ -7,11 +7,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
-use crate::history::operation::{Action, Return};
-use crate::trace::event::{Outcome, value_hash};
+use synod_adapter::fact::value_hash;
+use synod_linearizability::history::operation::{Action, Return};
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::trace::event::Outcome;
 
 /// A slot and an index in it.
 type Place = (u64, u16);
@@ -162,7 +164,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::history::operation::{Call, Text};
+    use synod_linearizability::history::operation::{Call, Text};
 
     /// A process begins, or ends at a place, or is given up, or hears late.
     #[derive(Clone, Copy)]

@@ -13,7 +13,6 @@ pub mod exactly_once;
 pub mod ghost;
 pub mod grants;
 pub mod jury;
-pub mod linearizability;
 pub mod log_order;
 pub mod prefix;
 pub mod progress;

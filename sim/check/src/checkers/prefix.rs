@@ -2,12 +2,13 @@
 //! 0, from a slot that it recovered or from a snapshot, and whoever has applied the same slots has the same state.
 //! One that tells how far the log is decided applies no further.
 
-use crate::check::checker::Checker;
-use crate::check::chunked::Chunked;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal, of_node};
-use crate::ids::Node;
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::chunked::Chunked;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal, of_node};
 
 /// One replica in its present boot.
 #[derive(Clone, Copy, Default, Debug)]

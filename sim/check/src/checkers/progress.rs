@@ -1,9 +1,9 @@
 //! Progress: a healed cluster answers. Whether it does is found out by who runs the liveness phase,
 //! under this name; what is counted here is the answers that a run had.
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal};
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal};
 use crate::trace::event::Outcome;
 
 /// The checker.

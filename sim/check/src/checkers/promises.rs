@@ -19,11 +19,12 @@
 //!
 //! (Lamport, *Paxos Made Simple*, phase 1b and P1a.)
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{BallotWord, Finding, Hears, Signal, of_node};
-use crate::ids::Node;
-use crate::subject::process::{Claim, Durable, Promise, Report};
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Claim, Durable, Promise, Report};
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
 
 /// The checker.
 #[derive(Clone, Debug)]
@@ -344,7 +345,7 @@ mod tests {
     fn a_vote_that_a_repair_gave_up_may_survive_a_power_loss_and_is_not_cast_later() {
         let mut court = Court::new();
         let (ballot, below) = ((3, 1), 3);
-        let repaired = crate::trace::event::Fact::Repaired { ballot, below };
+        let repaired = synod_adapter::fact::Fact::Repaired { ballot, below };
         court.hear(&Signal::Ready(R1)).unwrap();
         court.hear(&Signal::Fact(R1, &repaired)).unwrap();
         court.promise(None, &[]).unwrap();

@@ -10,12 +10,12 @@
 //! (Lamport, *Paxos Made Simple*, P2c.)
 
 use smallvec::SmallVec;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Claim, Report};
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{BallotWord, Finding, Hears, Signal};
-use crate::ids::Node;
-use crate::subject::process::{Claim, Report};
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
 
 /// How strongly a promise binds a slot to a value: a value that is chosen above all votes, and no
 /// vote below them.
@@ -183,8 +183,8 @@ fn rank(report: &Report) -> Rank {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::process::{Durable, Promise};
-    use crate::trace::event::Fact;
+    use synod_adapter::fact::Fact;
+    use synod_adapter::process::{Durable, Promise};
 
     const BALLOT: (u64, u8) = (3, 0);
 

@@ -1,7 +1,7 @@
 //! Makes one struct of a list of checkers, so that a new one is one line there: whoever judges
 //! hears what it wants to hear, in the order of the list.
 
-use crate::check::signal::Finding;
+use crate::checkers::signal::Finding;
 
 /// What is wrong.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,12 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::checker::Checker;
-use crate::check::chunked::BySession;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{Finding, Hears, Signal, of_node};
-use crate::subject::process::Acknowledged;
-use crate::trace::event::{Fact, Outcome};
+use synod_adapter::fact::Fact;
+use synod_adapter::process::Acknowledged;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::chunked::BySession;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{Finding, Hears, Signal, of_node};
+use crate::trace::event::Outcome;
 
 /// The checker.
 #[derive(Clone, Debug)]
@@ -119,8 +121,8 @@ impl Checker for SessionOrder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::operation::Return;
-    use crate::ids::Node;
+    use synod_adapter::ids::Node;
+    use synod_linearizability::history::operation::Return;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
         let (ghost, mut order) = (Ghost::new(3, false), SessionOrder::new(3));

@@ -1,10 +1,12 @@
 //! What checkers hear and say: the run's events, translated once by the suite into the terms of the
 //! protocol.
 
-use crate::history::operation::Call;
-use crate::ids::{Client, Node};
-use crate::subject::process::{Acknowledged, Claim, Durable, Facts, Promise, Subject};
-use crate::trace::event::{Fact, Outcome};
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::process::{Acknowledged, Claim, Durable, Facts, Promise, Subject};
+use synod_linearizability::history::operation::Call;
+
+use crate::trace::event::Outcome;
 
 /// What a checker says: nothing, or what is wrong, for people. Names replicas, slots and ballots,
 /// never times.

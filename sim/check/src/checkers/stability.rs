@@ -10,10 +10,11 @@
 //! are no unrest, and a core without a leader is a stall, which `progress` finds. It knows
 //! campaigns from facts alone, so clients see nothing of it.
 
-use crate::check::checker::Checker;
-use crate::check::ghost::Ghost;
-use crate::check::signal::{BallotWord, Finding, Hears, Signal};
-use crate::trace::event::Fact;
+use synod_adapter::fact::Fact;
+
+use crate::checkers::checker::Checker;
+use crate::checkers::ghost::Ghost;
+use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
 
 /// So many lulls in a row, each with a higher ballot than the last, are unrest.
 const UNREST: u32 = 5;
@@ -91,7 +92,7 @@ impl Stability {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Node;
+    use synod_adapter::ids::Node;
 
     /// A run in which r1 campaigns so often between a lull and the next.
     fn after(campaigns: &[u64]) -> Finding {

@@ -6,27 +6,28 @@
 
 use std::ops::ControlFlow;
 
-use crate::check::agreement::Agreement;
-use crate::check::answers::Answers;
-use crate::check::ballots::Ballots;
-use crate::check::before_durable::BeforeDurable;
-use crate::check::checker::Checker;
-use crate::check::convergence::Convergence;
-use crate::check::durability::Durability;
-use crate::check::exactly_once::ExactlyOnce;
-use crate::check::ghost::{self, Ghost};
-use crate::check::jury::{FENCING_AUDIT, Jury, LAST_QUORUM_AUDIT};
-use crate::check::log_order::LogOrder;
-use crate::check::prefix::Prefix;
-use crate::check::progress::Progress;
-use crate::check::promises::Promises;
-use crate::check::proposals::Proposals;
-use crate::check::roster::{GHOST, Violation, checkers, named};
-use crate::check::session_order::SessionOrder;
-use crate::check::signal::{Hears, Signal};
-use crate::check::stability::Stability;
-use crate::ids::{Endpoint, Node};
-use crate::subject::process::{Claim, Durable, MediaReader, Reader, Subject};
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::process::{Claim, Durable, MediaReader, Reader, Subject};
+
+use crate::checkers::agreement::Agreement;
+use crate::checkers::answers::Answers;
+use crate::checkers::ballots::Ballots;
+use crate::checkers::before_durable::BeforeDurable;
+use crate::checkers::checker::Checker;
+use crate::checkers::convergence::Convergence;
+use crate::checkers::durability::Durability;
+use crate::checkers::exactly_once::ExactlyOnce;
+use crate::checkers::ghost::{self, Ghost};
+use crate::checkers::jury::{FENCING_AUDIT, Jury, LAST_QUORUM_AUDIT};
+use crate::checkers::log_order::LogOrder;
+use crate::checkers::prefix::Prefix;
+use crate::checkers::progress::Progress;
+use crate::checkers::promises::Promises;
+use crate::checkers::proposals::Proposals;
+use crate::checkers::roster::{GHOST, Violation, checkers, named};
+use crate::checkers::session_order::SessionOrder;
+use crate::checkers::signal::{Hears, Signal};
+use crate::checkers::stability::Stability;
 use crate::trace::event::{Event, Stamp};
 use crate::trace::observer::Observer;
 

@@ -4,10 +4,10 @@
 //! after the next power loss.
 
 use smallvec::SmallVec;
+use synod_adapter::ids::Node;
 
-use crate::check::chunked::Chunked;
-use crate::check::signal::BallotWord;
-use crate::ids::Node;
+use crate::checkers::chunked::Chunked;
+use crate::checkers::signal::BallotWord;
 
 /// What was proposed at one ballot in a slot, and who voted for it durably.
 #[derive(Clone, Copy, Debug)]

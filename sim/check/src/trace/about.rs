@@ -2,11 +2,12 @@
 //! kind of message.
 
 use serde::{Deserialize, Serialize};
+use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::ids::Endpoint;
+use synod_adapter::process::{Claim, Reader};
+use synod_linearizability::history::operation::Text;
 
-use crate::history::operation::Text;
-use crate::ids::Endpoint;
-use crate::subject::process::{Claim, Reader};
-use crate::trace::event::{BallotPair, Event, Fact, Outcome};
+use crate::trace::event::{Event, Outcome};
 
 /// The kind of what a replica notes, or logs.
 pub const NOTE: &str = "note";

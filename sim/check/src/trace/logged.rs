@@ -10,6 +10,9 @@ use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
+/// The `tracing` target of the harness's own diagnostics, in every crate. `SYNOD_LOG` filters name it.
+pub const LOG_TARGET: &str = "synod_sim";
+
 thread_local! {
     /// What was logged on this thread since it was asked for; none: nobody will ask.
     static LINES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
@@ -34,7 +37,7 @@ impl Logged {
     /// All that is not the simulator's own, from `info` on.
     #[must_use]
     pub fn wants(metadata: &Metadata<'_>) -> bool {
-        *metadata.level() <= Level::INFO && !metadata.target().starts_with("synod_sim")
+        *metadata.level() <= Level::INFO && metadata.target() != LOG_TARGET
     }
 }
 
@@ -84,7 +87,7 @@ mod tests {
                 tracing::info!(target: "engine", term = 3, "{} leads", "r1");
                 tracing::info!(target: "log", { log.target = "engine", log.line = 7 }, "as `log` has it");
                 tracing::debug!(target: "engine", "details");
-                tracing::warn!(target: "synod_sim::cli", "for whoever types");
+                tracing::warn!(target: LOG_TARGET, "for whoever types");
             };
             log();
             assert_eq!(take(), Vec::<String>::new());

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::operation::{Action, Call, FILLER, Return, Text};
-use crate::ids::{Client, Endpoint, Node};
-use crate::subject::process::{Answer, Claim, Description, Facts, Refusal, Session, Subject};
-use crate::trace::event::{Event, Fact, Outcome, value_hash};
+use synod_adapter::fact::{Fact, value_hash};
+use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_adapter::process::{Answer, Claim, Description, Facts, Refusal, Session, Subject};
+use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
+
+use crate::trace::event::{Event, Outcome};
 use crate::trace::shown::Shown;
 
 /// A value longer than this is shown by its beginning.
@@ -253,7 +255,7 @@ fn returned(result: &Return) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::synod::Synod;
+    use synod_builtin::paxos::Synod;
 
     #[test]
     fn requests_and_values_are_called_by_their_operations() {

@@ -2,8 +2,10 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::ids::Node;
-use crate::trace::event::{BallotPair, Event, Fact};
+use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::ids::Node;
+
+use crate::trace::event::Event;
 use crate::trace::shown::Shown;
 
 /// What a replica does that does not follow.

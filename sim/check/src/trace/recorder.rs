@@ -9,8 +9,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
-use crate::history::operation::{Action, Call, Return, Text};
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::observer::Observer;
 

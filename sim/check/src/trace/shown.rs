@@ -2,7 +2,9 @@
 
 use std::fmt::{self, Formatter};
 
-use crate::trace::event::{BallotPair, Fact, Fate};
+use synod_adapter::fact::{BallotPair, Fact};
+
+use crate::trace::event::Fate;
 
 /// How a thing of the trace is written for people. A ballot is `round.replica`, a hash its first
 /// half.
@@ -10,7 +12,7 @@ pub struct Shown<T>(pub T);
 
 impl fmt::Display for Shown<BallotPair> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.0.0, crate::ids::Node(self.0.1))
+        write!(f, "{}.{}", self.0.0, synod_adapter::ids::Node(self.0.1))
     }
 }
 

@@ -9,11 +9,12 @@ use std::fmt::{self, Formatter};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_adapter::process::{Claim, Subject};
 use synod_port::files::DiskError;
 
-use crate::ids::{Client, Endpoint, Node};
-use crate::subject::process::{Claim, Subject};
-use crate::trace::event::{BallotPair, Event, Fact, Fate, Stamp};
+use crate::trace::event::{Event, Fate, Stamp};
 use crate::trace::observer::Observer;
 use crate::trace::portrait::Portraits;
 
@@ -188,12 +189,12 @@ impl Spacetime {
     }
 
     /// Completes the recording with the messages that were in flight when the run ended.
-    pub(crate) fn ended(self, in_flight: BTreeSet<u64>) -> Self {
+    pub fn ended(self, in_flight: BTreeSet<u64>) -> Self {
         Self { in_flight, ..self }
     }
 
     /// The send event numbers of the messages that were in flight when the run ended.
-    pub(crate) const fn in_flight(&self) -> &BTreeSet<u64> {
+    pub const fn in_flight(&self) -> &BTreeSet<u64> {
         &self.in_flight
     }
 
@@ -425,8 +426,8 @@ impl Observer for Spacetime {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::synod::Synod;
-    use crate::time::Instant;
+    use synod_adapter::time::Instant;
+    use synod_builtin::paxos::Synod;
 
     fn told(events: &[(u64, Event<'_>)]) -> Spacetime {
         let mut seen = Spacetime::new(&Synod, 3);

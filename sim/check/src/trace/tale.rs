@@ -6,14 +6,15 @@ use std::fmt::{self, Formatter};
 use std::ops::ControlFlow;
 
 use serde::{Deserialize, Serialize};
+use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::process::{Facts, Reader, Subject};
+use synod_adapter::time::Instant;
+use synod_linearizability::history::operation::Text;
 use synod_port::files::DiskError;
 
-use crate::history::operation::Text;
-use crate::ids::{Endpoint, Node};
-use crate::subject::process::{Facts, Reader, Subject};
-use crate::time::Instant;
 use crate::trace::about::{About, NOTE};
-use crate::trace::event::{BallotPair, Event, Fact, Stamp};
+use crate::trace::event::{Event, Stamp};
 use crate::trace::names::{Names, asked, heard};
 use crate::trace::observer::Observer;
 use crate::trace::portrait::Portraits;
@@ -411,9 +412,9 @@ impl Observer for Teller {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Client;
-    use crate::subject::primary_copy::PrimaryCopy;
-    use crate::time::Instant;
+    use synod_adapter::ids::Client;
+    use synod_adapter::time::Instant;
+    use synod_builtin::primary_copy::PrimaryCopy;
 
     #[test]
     fn facts_are_told_in_words_and_messages_lie_deeper() {

@@ -8,14 +8,15 @@ use std::cell::RefCell;
 use std::ops::ControlFlow;
 use std::rc::Rc;
 
-use crate::check::linearizability::aftermath::Aftermath;
-use crate::check::linearizability::chain::Answer;
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::roster::Violation;
-use crate::check::suite::Suite;
-use crate::history::operation::{Action, Return, Text};
-use crate::history::recorded::Place;
-use crate::ids::Node;
+use synod_adapter::ids::Node;
+use synod_linearizability::checker::aftermath::Aftermath;
+use synod_linearizability::checker::chain::Answer;
+use synod_linearizability::checker::contradiction::Contradiction;
+use synod_linearizability::history::operation::{Action, Return, Text};
+use synod_linearizability::history::recorded::Place;
+
+use crate::checkers::roster::Violation;
+use crate::checkers::suite::Suite;
 use crate::trace::event::{Event, Outcome, Sent, Stamp};
 use crate::trace::observer::Observer;
 use crate::verdict::histories::{BUDGET, broken, given_up};
@@ -132,9 +133,9 @@ impl Judge for Auditor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::jury::Jury;
-    use crate::check::linearizability::online::Online;
-    use crate::check::suite::{Checks, SuiteConfig};
+    use crate::checkers::jury::Jury;
+    use crate::checkers::suite::{Checks, SuiteConfig};
+    use synod_linearizability::checker::online::Online;
 
     #[test]
     fn an_answer_without_a_value_is_no_read_of_an_absent_key() {

@@ -2,15 +2,16 @@
 
 use std::ops::ControlFlow;
 
-use crate::check::jury::Jury;
-use crate::check::linearizability::aftermath::Aftermath;
-use crate::check::linearizability::check::{Report, Verdict};
-use crate::check::linearizability::online::Online;
-use crate::check::roster::Violation;
-use crate::check::suite::{Checks, Suite, SuiteConfig};
-use crate::history::recorded::Place;
-use crate::ids::Node;
-use crate::subject::process::Reader;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Reader;
+use synod_linearizability::checker::aftermath::Aftermath;
+use synod_linearizability::checker::check::{Report, Verdict};
+use synod_linearizability::checker::online::Online;
+use synod_linearizability::history::recorded::Place;
+
+use crate::checkers::jury::Jury;
+use crate::checkers::roster::Violation;
+use crate::checkers::suite::{Checks, Suite, SuiteConfig};
 use crate::trace::event::{Event, Outcome, Sent, Stamp};
 use crate::trace::observer::Observer;
 use crate::verdict::auditor::Auditor;

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::ids::Endpoint;
+use synod_adapter::process::Reader;
 use synod_reports::record::{Cells, Deliveries};
 
-use crate::ids::Endpoint;
-use crate::subject::process::Reader;
 use crate::trace::event::Event;
 use crate::verdict::Phase;
 use crate::verdict::standings::Standings;
@@ -88,10 +88,10 @@ impl Counter {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Node;
-    use crate::subject::process::Subject as _;
-    use crate::subject::synod::Synod;
-    use crate::trace::event::Fact;
+    use synod_adapter::fact::Fact;
+    use synod_adapter::ids::Node;
+    use synod_adapter::process::Subject as _;
+    use synod_builtin::paxos::Synod;
 
     const ONE: Node = Node(0);
 

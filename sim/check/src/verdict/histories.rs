@@ -1,8 +1,9 @@
 //! What the judgement of a key's history means for a run: shared by the court and by the judge of
 //! audits.
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::roster::Violation;
+use synod_linearizability::checker::budget::{Budget, Exhausted};
+
+use crate::checkers::roster::Violation;
 use crate::verdict::Closing;
 
 /// The name under which linearizability is reported.

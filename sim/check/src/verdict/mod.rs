@@ -10,17 +10,27 @@ pub mod undecided;
 
 use std::collections::BTreeMap;
 
+use synod_adapter::ids::Node;
+use synod_adapter::process::MISUSE;
 use synod_reports::record::{Cells, Deliveries, Verdict};
 
-use crate::check::roster::Violation;
-use crate::ids::Node;
-use crate::panics::{Caught, MISUSE};
+use crate::checkers::roster::Violation;
+use crate::panics::Caught;
 use crate::trace::event::Sent;
 use crate::trace::observer::Observer;
 use crate::verdict::undecided::Undecided;
 
 /// The check of a run that takes more memory than a run may.
 pub const OUT_OF_MEMORY: &str = "out-of-memory";
+
+/// The check of a run that does not end.
+pub const HANG: &str = "hang";
+
+/// The check of a run that its worker died of.
+pub const CRASH: &str = "crash";
+
+/// The check of a panic that is the simulator's own.
+pub const HARNESS: &str = "harness";
 
 /// The check of a panic of the subject.
 pub const PANIC: &str = "panic";

@@ -1,10 +1,11 @@
 //! What each replica is at a moment, by its own facts and by what was done to it. What is told of it
 //! is coarse on purpose: a ballot is a rank among the others, and a lag one of three.
 
+use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::ids::Node;
 use synod_reports::record::Deliveries;
 
-use crate::ids::Node;
-use crate::trace::event::{BallotPair, Event, Fact};
+use crate::trace::event::Event;
 
 /// Whoever has applied so many slots fewer than another lags, and lags far.
 const LAGS: [u64; 2] = [8, 64];

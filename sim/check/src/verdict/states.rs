@@ -48,8 +48,9 @@ impl States {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Node;
-    use crate::trace::event::{Event, Fact};
+    use crate::trace::event::Event;
+    use synod_adapter::fact::Fact;
+    use synod_adapter::ids::Node;
 
     /// The states of three replicas, to which this happens.
     fn after(happens: &[Event<'_>]) -> States {

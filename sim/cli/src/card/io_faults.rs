@@ -6,12 +6,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_check::trace::event::Fate;
+use synod_check::trace::shown::Shown;
+use synod_check::trace::tale::Line;
+use synod_core::world::tally::Effect;
 use synod_reports::table::grouped;
-
-use crate::trace::event::Fate;
-use crate::trace::shown::Shown;
-use crate::trace::tale::Line;
-use crate::world::tally::Effect;
 
 /// The most lines of a section.
 const GROUPS_MAX: usize = 8;
@@ -164,10 +163,10 @@ fn route_and_kind(line: &Line) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::cli::card::card;
-    use crate::sweep::job::{Report, execute};
-    use crate::sweep::settings::{Item, Keep, Settings, Target};
-    use crate::sweep::shelf;
+    use crate::card::card;
+    use synod_sweep::job::{Report, execute};
+    use synod_sweep::settings::{Item, Keep, Settings, Target};
+    use synod_sweep::shelf;
 
     /// The first failing run of a scenario among 40 seeds, with its event log.
     fn first_failure(scenario: &str, bug: Option<&str>) -> Report {

@@ -3,11 +3,11 @@
 use std::fs::File;
 
 use clap::Parser as _;
+use synod_sweep::folder::{PAGE, SHRUNK};
+use synod_sweep::settings::Judges;
 
 use super::*;
-use crate::cli::{Cli, Command};
-use crate::sweep::folder::{PAGE, SHRUNK};
-use crate::sweep::settings::Judges;
+use crate::{Cli, Command};
 
 #[test]
 fn what_is_resumed_is_as_it_was_left() {
@@ -134,7 +134,7 @@ fn what_is_kept_of_a_failure_is_of_the_first_run_that_counts() {
                  --seeds 0..1 --shrink 0 --bug commit-bound-inclusive";
     let more = ["--out", &path("out"), "--known", &path("known.toml")];
     assert_eq!(
-        crate::cli::main(words.split_whitespace().chain(more).map(Into::into)),
+        crate::main(words.split_whitespace().chain(more).map(Into::into)),
         exit::FAILED
     );
     let summary = folder::read_summary(Path::new(&path("out"))).expect("reads");
@@ -159,7 +159,7 @@ fn a_failure_is_made_smaller_by_itself() {
             Cli {
                 command: Command::Replay(arguments),
                 global,
-            } => crate::cli::replay::run(&arguments, &global),
+            } => crate::replay::run(&arguments, &global),
             other => panic!("{other:?}"),
         }
     };

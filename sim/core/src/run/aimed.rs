@@ -4,20 +4,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
-use super::*;
-use crate::choices::CERTAIN;
-use crate::choices::Seeded;
-use crate::ids::{Endpoint, Node};
-use crate::plan::Distribution;
-use crate::scenario::fault::{
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::process::{Answer, Claim};
+use synod_adapter::time::{Instant, Span};
+use synod_builtin::paxos::Synod;
+use synod_check::trace::event::{Event, Stamp};
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::CERTAIN;
+use synod_scenario::choices::Seeded;
+use synod_scenario::fault::{
     Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Moment, Partition, Side, Until, Who,
 };
-use crate::scenario::value::Word;
-use crate::subject::process::{Answer, Claim};
-use crate::subject::synod::Synod;
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Stamp};
-use crate::trace::observer::Observer;
+use synod_scenario::plan::Distribution;
+use synod_scenario::value::Word;
+
+use super::*;
 use crate::world::tally::Effect;
 use crate::world::testing;
 

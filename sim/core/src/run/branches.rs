@@ -13,17 +13,16 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::time::Span;
+use synod_check::panics::caught;
+use synod_check::verdict::court::Court;
+use synod_check::verdict::{Judge, Reached};
 use synod_reports::record::Verdict;
-
-use crate::choices::Branch;
-use crate::panics::caught;
-use crate::plan::Plan;
-use crate::time::Span;
-use crate::verdict::court::Court;
-use crate::verdict::{Judge, Reached};
-use crate::world::tally::Milestone;
+use synod_scenario::choices::Branch;
+use synod_scenario::plan::Plan;
 
 use super::course::{Phase, Run};
+use crate::world::tally::Milestone;
 
 /// All branches together may have so many times the events of the straight run.
 const BUDGET: u64 = 7;
@@ -220,11 +219,11 @@ impl Search {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::jury::Jury;
-    use crate::choices::Strategy;
     use crate::run::{Checks, RunSpec, run};
-    use crate::subject::synod::Synod;
     use crate::world::testing;
+    use synod_builtin::paxos::Synod;
+    use synod_check::checkers::jury::Jury;
+    use synod_scenario::choices::Strategy;
 
     fn spec(seed: u64, strategy: Strategy, bug: Option<&str>) -> RunSpec {
         let mut plan = testing::storm(seed);
@@ -263,7 +262,7 @@ mod tests {
     fn a_branch_of_which_nothing_is_known_is_no_pass() {
         let outcome = |seed| {
             let mut spec = spec(seed, Strategy::Random, None);
-            spec.probe = crate::subject::process::ProbeLevel::Nothing;
+            spec.probe = synod_adapter::process::ProbeLevel::Nothing;
             spec.plan.end.events = run(&spec).record.events + 1;
             assert_eq!(run(&spec).record.verdict, Verdict::Pass);
             spec.plan.strategy = Strategy::Branching;

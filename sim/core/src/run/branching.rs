@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use synod_builtin::paxos::Synod;
+use synod_scenario::choices::Branch;
+
 use super::*;
-use crate::choices::Branch;
-use crate::subject::synod::Synod;
 use crate::world::testing;
 
 /// A prime, so that copies do not keep step with anything.

@@ -1,15 +1,15 @@
 //! Who has to catch up while a replica at the end of a chain leads.
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Dialect, Facts, Input, Now, Output, Process, Reader};
+use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
 
 use super::*;
 use crate::glossary::names;
-use crate::ids::Node;
-use crate::plan::draw::draw;
-use crate::scenario::load::parse;
-use crate::subject::process::{Dialect, Facts, Input, Now, Output, Process, Reader};
-use crate::subject::synod::Synod;
-use crate::trace::event::Fact;
 
 /// r3 leads, and after the heal r1 alone hears it. One of the core has missed a part of the log by then.
 fn chain(laggard: &str) -> String {

@@ -1,18 +1,18 @@
 //! The part of a run in which things break: faults, the workload and the script. At sampled
 //! acknowledgements the last-quorum audit forks off.
 
+use synod_adapter::ids::Node;
+use synod_adapter::time::Span;
+use synod_check::checkers::jury::LAST_QUORUM_AUDIT;
+use synod_check::checkers::roster::Violation;
+use synod_check::panics::caught;
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::undecided::Undecided;
+use synod_check::verdict::{Closing, Failure, Judge};
 use synod_reports::fingerprint::with_note;
 use synod_reports::record::Verdict;
 
 use super::course::{Run, Step, last_word};
-use crate::check::jury::LAST_QUORUM_AUDIT;
-use crate::check::roster::Violation;
-use crate::ids::Node;
-use crate::panics::caught;
-use crate::time::Span;
-use crate::trace::observer::Observer;
-use crate::verdict::undecided::Undecided;
-use crate::verdict::{Closing, Failure, Judge};
 use crate::world::audit::{Answered, listed, nobody_but};
 use crate::world::ledger::Owed;
 use crate::world::world::World;

@@ -1,14 +1,14 @@
 //! The end of a run: the closing audit, and the checkers' last word.
 
+use synod_adapter::ids::Node;
+use synod_adapter::time::{Instant, Span};
+use synod_check::checkers::checker::Checker;
+use synod_check::checkers::jury::{CLOSING_AUDIT, FILE_LEAK};
+use synod_check::checkers::progress::Progress;
+use synod_check::verdict::{self, Closing, Failure, Judge};
 use synod_reports::record::Verdict;
 
 use super::course::{Phase, Run, Step};
-use crate::check::checker::Checker;
-use crate::check::jury::{CLOSING_AUDIT, FILE_LEAK};
-use crate::check::progress::Progress;
-use crate::ids::Node;
-use crate::time::{Instant, Span};
-use crate::verdict::{self, Closing, Failure, Judge};
 use crate::world::leftover::Leftovers;
 
 /// A candidate that failed before, or waits for promises from slow disks, waits up to so many of the longest election

@@ -2,36 +2,36 @@
 //! budget.
 //!
 //! Nothing of a run is on the call stack: between two steps it can be copied, and the copy goes on
-//! in the same way, or in another after a [`Branch`](crate::choices::Branch). After every step one
+//! in the same way, or in another after a [`Branch`](synod_scenario::choices::Branch). After every step one
 //! more event has been handled, with all that it led to, and nothing else.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use synod_adapter::contract::{majorities, short_of};
+use synod_adapter::ids::Node;
+use synod_adapter::time::Instant;
+use synod_check::checkers::checker::Checker;
+use synod_check::checkers::jury::{Jury, UNEXPLAINED_HALT};
+use synod_check::checkers::progress::Progress;
+use synod_check::panics::{Caught, caught};
+use synod_check::trace::observer::Observer;
+use synod_check::trace::recorder::Recorder;
+use synod_check::trace::spacetime::Spacetime;
+use synod_check::trace::tale::Teller;
+use synod_check::verdict::undecided::Undecided;
+use synod_check::verdict::{Closing, Failure, Judge, OUT_OF_MEMORY};
 use synod_reports::fingerprint::with_note;
 use synod_reports::record::{Operations, Service, Verdict};
+use synod_scenario::choices::Branch;
+use synod_scenario::choices::strike::{Blow, Strike};
+use synod_scenario::fault::DamageBudget;
+use synod_scenario::plan::{Plan, length};
 
-use crate::check::checker::Checker;
-use crate::check::jury::{Jury, UNEXPLAINED_HALT};
-use crate::check::progress::Progress;
-use crate::choices::Branch;
-use crate::choices::strike::{Blow, Strike};
-use crate::ids::Node;
-use crate::panics::{Caught, caught};
-use crate::plan::{Plan, length};
-use crate::scenario::fault::DamageBudget;
-use crate::subject::contract::{majorities, short_of};
-use crate::time::Instant;
-use crate::trace::observer::Observer;
-use crate::trace::recorder::Recorder;
-use crate::trace::spacetime::Spacetime;
-use crate::trace::tale::Teller;
-use crate::verdict::undecided::Undecided;
-use crate::verdict::{Closing, Failure, Judge, OUT_OF_MEMORY};
 use crate::world::world::{UnexplainedHalt, World};
 
 /// A run whose simulated world accounts for more bytes than this is lost; a hundred times what runs
-/// take. One that is [longer](crate::plan::length) has more. Whoever watches is not counted, so that the
+/// take. One that is [longer](synod_scenario::plan::length) has more. Whoever watches is not counted, so that the
 /// end does not depend on who does.
 pub const ACCOUNTED_BYTES_MAX: u64 = 256 << 20;
 /// So many events pass between two looks at them.

@@ -15,18 +15,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::choices::loose::Loose;
-use crate::choices::strike::{Blow, Strike};
-use crate::ids::Node;
-use crate::panics::caught;
-use crate::subject::catalog;
-use crate::subject::process::Subject;
-use crate::verdict::Failure;
-use crate::verdict::court::Court;
-use crate::world::watch::{Asked, Class, Stepped, Window};
+use synod_adapter::catalog;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Subject;
+use synod_check::panics::caught;
+use synod_check::verdict::Failure;
+use synod_check::verdict::court::Court;
+use synod_scenario::choices::loose::Loose;
+use synod_scenario::choices::strike::{Blow, Strike};
 
 use super::course::{Phase, Run};
 use super::{RunOutcome, RunSpec, run_judged};
+use crate::world::watch::{Asked, Class, Stepped, Window};
 
 mod boundary;
 mod survey;

@@ -1,13 +1,14 @@
 //! What a subject declares of its quorums and its patience is what it is judged by.
 
-use super::*;
-use crate::ids::Node;
-use crate::scenario::fault::{Fault, Who};
-use crate::subject::process::{Dialect, Process};
-use crate::subject::synod::Synod;
-use crate::time::Span;
-use crate::world::testing;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Dialect, Process};
+use synod_adapter::time::Span;
+use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
+use synod_scenario::fault::{Fault, Who};
+
+use super::*;
+use crate::world::testing;
 
 /// The engine, so many times as slow to elect as the scenario says.
 struct Declared {
@@ -58,7 +59,7 @@ fn the_quorums_that_are_declared_are_left_alone() {
     static USUAL: Declared = Declared {
         slower: 1,
         patience: 1,
-        quorums: crate::subject::contract::majorities,
+        quorums: synod_adapter::contract::majorities,
     };
     static ALL: Declared = Declared {
         quorums: everybody,
@@ -133,7 +134,7 @@ fn whoever_asks_for_patience_is_slow_and_does_not_stall() {
     static SLOW: Declared = Declared {
         slower: 100,
         patience: 1,
-        quorums: crate::subject::contract::majorities,
+        quorums: synod_adapter::contract::majorities,
     };
     static PATIENT: Declared = Declared {
         patience: 10,

@@ -1,10 +1,11 @@
 //! A script's expectations are a check like the others: they judge when they are asked to.
 
+use synod_builtin::abd::Abd;
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
+
 use super::*;
 use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::scenario::load::parse;
-use crate::subject::abd::Abd;
 
 const HEAD: &str = r#"
 format = 1

@@ -1,14 +1,14 @@
 //! The fencing audit: at sampled promises, and votes where audits are aimed, the run forks, and no write
 //! that was acknowledged may be gone. See [`world::fencing`](crate::world) for what happens in the fork.
 
+use synod_adapter::time::Span;
+use synod_check::checkers::jury::FENCING_AUDIT;
+use synod_check::checkers::roster::Violation;
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::{Closing, Failure, Judge};
 use synod_reports::record::Verdict;
 
 use super::course::{Run, Step, last_word};
-use crate::check::jury::FENCING_AUDIT;
-use crate::check::roster::Violation;
-use crate::time::Span;
-use crate::trace::observer::Observer;
-use crate::verdict::{Closing, Failure, Judge};
 use crate::world::pledge::{Pledge, Trial};
 use crate::world::world::World;
 
@@ -109,13 +109,13 @@ fn hear_out<O: Observer>(fork: &mut World<O>, pledge: &Pledge, trial: Trial, wit
 mod tests {
     use super::super::{RunSpec, run};
     use super::*;
-    use crate::check::jury::{Jury, LAST_QUORUM_AUDIT};
-    use crate::check::suite::Checks;
-    use crate::ids::Node;
-    use crate::plan::{Distribution, Healing, Plan, Verb, When};
-    use crate::scenario::fault::{Cut, Fault, Partition, Spots, Who};
-    use crate::subject::process::ProbeLevel;
     use crate::world::testing;
+    use synod_adapter::ids::Node;
+    use synod_adapter::process::ProbeLevel;
+    use synod_check::checkers::jury::{Jury, LAST_QUORUM_AUDIT};
+    use synod_check::checkers::suite::Checks;
+    use synod_scenario::fault::{Cut, Fault, Partition, Spots, Who};
+    use synod_scenario::plan::{Distribution, Healing, Plan, Verb, When};
 
     /// Leaders are cut off again and again.
     fn without_leader(replicas: u8, seed: u64) -> Plan {
@@ -172,7 +172,7 @@ mod tests {
     fn promises_are_tried_while_a_script_is_under_way_and_it_ends_with_the_run() {
         let scripted = |seed| {
             let mut plan = without_leader(3, seed);
-            plan.script = vec![crate::plan::Step {
+            plan.script = vec![synod_scenario::plan::Step {
                 when: When::At(plan.heal.at),
                 verb: Verb::Heal(Healing::All),
                 line: 0,

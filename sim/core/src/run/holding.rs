@@ -1,11 +1,12 @@
 //! Steps and faults that go by what replicas durably hold.
 
+use synod_builtin::abd::Abd;
+use synod_check::trace::tale::{Depth, text_of};
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
+
 use super::*;
 use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::scenario::load::parse;
-use crate::subject::abd::Abd;
-use crate::trace::tale::{Depth, text_of};
 
 const HEAD: &str = r#"
 format = 1

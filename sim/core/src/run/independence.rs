@@ -8,23 +8,24 @@
 
 use std::sync::{Arc, Mutex};
 
-use crate::choices::recorded::{Log, Recorded};
-use crate::choices::{Label, Matter, Topic};
+use super::recorded::{Log, Recorded};
+use synod_adapter::catalog;
+use synod_adapter::ids::{Client, FaultNumber};
+use synod_adapter::process::ProbeLevel;
+use synod_adapter::time::{Instant, Span};
+use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::embedded;
+use synod_scenario::form::Repro;
+use synod_scenario::library::Library;
+use synod_scenario::load::parse;
+use synod_scenario::mix::Mix;
+use synod_scenario::model::Scenario;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::{Clock, Distribution, Plan, Verb};
+
 use crate::glossary::names;
-use crate::ids::{Client, FaultNumber};
-use crate::plan::draw::draw;
-use crate::plan::pin::to_toml;
-use crate::plan::{Clock, Distribution, Plan, Verb};
 use crate::run::RunSpec;
-use crate::scenario::embedded::FILES;
-use crate::scenario::form::Repro;
-use crate::scenario::library::Library;
-use crate::scenario::load::parse;
-use crate::scenario::mix::Mix;
-use crate::scenario::model::Scenario;
-use crate::subject::catalog;
-use crate::subject::process::ProbeLevel;
-use crate::time::{Instant, Span};
 use crate::world::world::World;
 
 /// What a label is taken for.
@@ -179,7 +180,8 @@ fn take_out(plan: &Plan, first: usize, stride: usize) -> usize {
 
 /// A scenario of the library.
 fn scenario(name: &str) -> Scenario {
-    let (name, text) = (FILES.iter().find(|(one, _)| *one == name)).expect("it is in the library");
+    let (name, text) =
+        (embedded::files().iter().find(|(one, _)| *one == name)).expect("it is in the library");
     parse(name, text, &[], &names()).expect("it is right")
 }
 

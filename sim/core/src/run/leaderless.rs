@@ -1,10 +1,11 @@
 //! Runs of an engine in which nobody leads, each of which failed once.
 
+use synod_builtin::abd::Abd;
+use synod_scenario::library::Library;
+use synod_scenario::plan::draw::draw;
+
 use super::*;
 use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::scenario::library::Library;
-use crate::subject::abd::Abd;
 
 fn passes(name: &str, seed: u64) {
     let library = Library::open(None, &names()).unwrap_or_else(|error| panic!("{error}"));

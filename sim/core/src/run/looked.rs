@@ -1,22 +1,22 @@
 //! Each check says how often it looked, and a check that could have and never did is seen.
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{
+    Acknowledged, Answer, Claim, Description, Dialect, Input, Now, Output, Process, Reader, Session,
+};
+use synod_adapter::time::Span;
+use synod_builtin::abd::Abd;
+use synod_builtin::paxos::Synod;
+use synod_linearizability::history::operation::{Action, Call};
+use synod_port::files::{Bytes, FileName};
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, FLOOR_RUNS};
 use synod_reports::tally::Tally;
+use synod_scenario::fault::{Fault, Who};
 
 use super::*;
-use crate::history::operation::{Action, Call};
-use crate::ids::Node;
-use crate::scenario::fault::{Fault, Who};
-use crate::subject::abd::Abd;
-use crate::subject::process::{
-    Acknowledged, Answer, Claim, Description, Dialect, Input, Now, Output, Process, Reader, Session,
-};
-use crate::subject::synod::Synod;
-use crate::time::Span;
-use crate::trace::event::Fact;
 use crate::world::testing;
-use synod_port::files::{Bytes, FileName};
 
 /// The engine, behind a port that tells no fact, only that far more was chosen, only that its log is damaged,
 /// or all, but mumbles, or does not show its media.

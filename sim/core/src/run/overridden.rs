@@ -4,24 +4,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Mutex;
 
-use super::*;
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::check as linearizability;
-use crate::choices::Seeded;
-use crate::choices::overrides::{
+use super::recorded::{Log, Recorded};
+use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_adapter::time::{Instant, Span};
+use synod_builtin::paxos::Synod;
+use synod_builtin::primary_copy::PrimaryCopy;
+use synod_check::trace::event::{Event, Stamp};
+use synod_check::trace::observer::Observer;
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::check as linearizability;
+use synod_linearizability::history::input::{Format, Model, read};
+use synod_scenario::choices::Seeded;
+use synod_scenario::choices::overrides::{
     MessageName, Operation, OperationName, Override, Passage, Treatment,
 };
-use crate::choices::recorded::{Log, Recorded};
-use crate::choices::{CERTAIN, Choices, Matter, Topic};
-use crate::history::input::{Format, Model, read};
-use crate::ids::{Client, Endpoint, Node};
-use crate::plan::{Distribution, Network};
-use crate::scenario::fault::{Fault, LinkFault, Who};
-use crate::subject::primary_copy::PrimaryCopy;
-use crate::subject::synod::Synod;
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Stamp};
-use crate::trace::observer::Observer;
+use synod_scenario::choices::{CERTAIN, Choices, Matter, Topic};
+use synod_scenario::fault::{Fault, LinkFault, Who};
+use synod_scenario::plan::{Distribution, Network};
+
+use super::*;
 use crate::world::tally::Effect;
 use crate::world::testing;
 

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::kit::cell::Cell;
+use synod_adapter::kit::frame::unsealed;
+use synod_adapter::process::{Dialect, Input, Now, Output, Process};
+use synod_builtin::abd::Abd;
 use synod_port::files::{DiskOk, FileName};
+use synod_scenario::fault::{Boundary, DamageBudget, Fault, Keep, Spots, Who};
+use synod_scenario::plan::Mix;
 
 use super::*;
-use crate::ids::Node;
-use crate::plan::Mix;
-use crate::scenario::fault::{Boundary, DamageBudget, Fault, Keep, Spots, Who};
-use crate::subject::abd::Abd;
-use crate::subject::kit::cell::Cell;
-use crate::subject::kit::frame::unsealed;
-use crate::subject::process::{Dialect, Input, Now, Output, Process};
-use crate::trace::event::Fact;
 use crate::world::testing;
 
 /// The register of `abd`, but a replica that finds its copy damaged takes a new one, and says

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
+use synod_adapter::time::{Instant, Span};
+use synod_check::checkers::checker::Checker;
+use synod_check::checkers::jury::{Jury, RECOVERY_TIME};
+use synod_check::checkers::progress::Progress;
+use synod_check::verdict::{self, Failure, Judge};
 use synod_reports::record::Verdict;
+use synod_scenario::choices::Branch;
+use synod_scenario::plan::Plan;
 
 use super::course::{Phase, Round, Run, Step};
 use super::oracle;
-use crate::check::checker::Checker;
-use crate::check::jury::{Jury, RECOVERY_TIME};
-use crate::check::progress::Progress;
-use crate::choices::Branch;
-use crate::plan::Plan;
-use crate::time::{Instant, Span};
-use crate::verdict::{self, Failure, Judge};
 use crate::world::world::World;
 
 /// Each client of the workload writes so many times, one after the other.

@@ -1,10 +1,11 @@
 //! Steps run in the order in which they are written, holds and times included.
 
+use synod_check::trace::tale::{Depth, text_of};
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
+
 use super::*;
 use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::scenario::load::parse;
-use crate::trace::tale::{Depth, text_of};
 
 const AT_AND_HOLD: &str = r#"
 format = 1

@@ -4,27 +4,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::{Client, FaultNumber, Node};
+use synod_adapter::process::{Dialect, Input, Now, Output, Process};
+use synod_adapter::time::{Instant, Span};
+use synod_builtin::paxos::Synod;
+use synod_builtin::primary_copy::PrimaryCopy;
+use synod_check::checkers::roster::Violation;
+use synod_check::trace::event::{Event, Outcome, Sent, Stamp};
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::Closing;
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_port::files::FileName;
-
-use super::*;
-use crate::check::roster::Violation;
-use crate::glossary::names;
-use crate::history::operation::{Action, Call, Return, Text};
-use crate::ids::{Client, FaultNumber, Node};
-use crate::plan::draw::draw;
-use crate::plan::{Expectation, Expected, Healing, Mix, Step as PlanStep, Verb, When};
-use crate::scenario::fault::{
+use synod_scenario::fault::{
     Boundary, Cut, DamageBudget, Fault, Outside, Partition, Side, Spots, Who,
 };
-use crate::scenario::library::Library;
-use crate::subject::ping::Ping;
-use crate::subject::primary_copy::PrimaryCopy;
-use crate::subject::process::{Dialect, Input, Now, Output, Process};
-use crate::subject::synod::Synod;
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Fact, Outcome, Sent, Stamp};
-use crate::trace::observer::Observer;
-use crate::verdict::Closing;
+use synod_scenario::library::Library;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::{Expectation, Expected, Healing, Mix, Step as PlanStep, Verb, When};
+
+use super::*;
+use crate::glossary::names;
+use crate::ping::Ping;
 use crate::world::clock::EPOCH;
 use crate::world::testing;
 
@@ -1084,7 +1085,7 @@ fn a_network_that_ignores_its_weather_makes_a_sweep_vacuous() {
         let outcome = run.outcome(&spec);
         assert_eq!(outcome.record.verdict.name(), "pass");
         let mut line = ResultLine::new(outcome.record);
-        line.planned = crate::sweep::source::planned(&spec.plan, None, outcome.in_weather);
+        line.planned = synod_sweep::source::planned(&spec.plan, None, outcome.in_weather);
         let mut tally = Tally::new();
         for seed in 0..FLOOR_RUNS {
             line.record.seed = seed;

@@ -1,12 +1,13 @@
 //! What clients saw counts, whatever ended the run and however late it came.
 
+use synod_check::verdict::histories::LINEARIZABILITY;
+use synod_linearizability::checker::models::check_model;
+use synod_linearizability::history::input::{Format, Model, read};
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
+
 use super::*;
-use crate::check::linearizability::models::check_model;
 use crate::glossary::names;
-use crate::history::input::{Format, Model, read};
-use crate::plan::draw::draw;
-use crate::scenario::load::parse;
-use crate::verdict::histories::LINEARIZABILITY;
 
 /// A deposed primary answers a read whose client has asked somebody else in the meantime, and been answered.
 const SECOND_ANSWER: &str = r#"

@@ -2,11 +2,11 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use crate::ids::{FaultNumber, Node};
-use crate::scenario::fault::{Fault, LinkFault, MessageFault};
-use crate::scenario::units::{Drift, Offset, Rate, Time, Unit, tell};
-use crate::scenario::value::name;
-use crate::time::Span;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::time::Span;
+use synod_scenario::fault::{Fault, LinkFault, MessageFault};
+use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, tell};
+use synod_scenario::value::name;
 
 use super::due::Port;
 use super::fault_counts::{FaultCounts, Lifetime, Site};

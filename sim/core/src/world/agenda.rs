@@ -8,7 +8,7 @@
 //! entries go in a little before they come out, so most never see the heap, and to sort one in
 //! moves only the few that come before it.
 
-use crate::time::Instant;
+use synod_adapter::time::Instant;
 
 const SLOT_BITS: u32 = 24;
 const SEQUENCE_BITS: u32 = 40;

@@ -6,14 +6,14 @@
 //! back arrives when all that it waits for has happened, or when it would have arrived anyway, if that
 //! is later. Those that were kept beyond that arrive at one moment, in the order of sending.
 
-use crate::choices::{FaultAt, Label, Matter, Topic};
-use crate::ids::{FaultNumber, Node};
-use crate::scenario::fault::{Aim, MessageFault, Until};
-use crate::scenario::kinds::include;
-use crate::subject::process::Reader;
-use crate::time::{Instant, Span};
-use crate::trace::event::Fate;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::Reader;
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::Fate;
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::{Aim, MessageFault, Until};
+use synod_scenario::kinds::include;
 
 use super::due::{Due, Flight, Port};
 use super::stage::{Stage, both, part, party};

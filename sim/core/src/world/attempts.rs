@@ -1,12 +1,12 @@
 //! Attempts and answers: whom a client asks, in which session, and what it makes of what it hears.
 
-use crate::choices::{Label, Matter, Topic};
-use crate::history::operation::Return;
-use crate::ids::{Client, Node};
-use crate::subject::process::{Answer, Refusal, Session};
-use crate::time::Span;
-use crate::trace::event::{Event, Outcome, Stamp};
-use crate::trace::observer::Observer;
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::process::{Answer, Refusal, Session};
+use synod_adapter::time::Span;
+use synod_check::trace::event::{Event, Outcome, Stamp};
+use synod_check::trace::observer::Observer;
+use synod_linearizability::history::operation::Return;
+use synod_scenario::choices::{Label, Matter, Topic};
 
 use super::client::{BACKOFF, Purpose, Request, Sessions};
 use super::clients::{AUDIT_ONE_IN, AUDIT_ONE_IN_EVENTFUL, Clients};
@@ -446,13 +446,13 @@ fn backoff<O: Observer>(stage: &mut Stage<O>, (client, number): (u16, u16)) -> S
 mod tests {
     use std::ops::ControlFlow;
 
-    use crate::ids::{Client, Endpoint, Node};
-    use crate::plan::Distribution;
-    use crate::scenario::fault::{Boundary, Fault, Keep, Who};
-    use crate::time::{Instant, Span};
-    use crate::trace::event::{Event, Stamp};
-    use crate::trace::observer::Observer;
     use crate::world::testing;
+    use synod_adapter::ids::{Client, Endpoint, Node};
+    use synod_adapter::time::{Instant, Span};
+    use synod_check::trace::event::{Event, Stamp};
+    use synod_check::trace::observer::Observer;
+    use synod_scenario::fault::{Boundary, Fault, Keep, Who};
+    use synod_scenario::plan::Distribution;
 
     /// How many operations a client began, and how many messages it sent to each replica.
     #[derive(Clone, Default)]

@@ -7,16 +7,15 @@
 
 use std::sync::Arc;
 
-use crate::choices::FaultAt;
-use crate::ids::{FaultNumber, Node};
-use crate::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
-use crate::scenario::fault::Keep;
-use crate::subject::catalog::engine_of_the_library;
-use crate::subject::contract::Clocks;
-use crate::subject::declared::Contract;
-use crate::subject::process::{Acknowledged, ProbeLevel, Setup};
-use crate::time::{Instant, Span};
-use crate::trace::observer::Observer;
+use synod_adapter::contract::Clocks;
+use synod_adapter::declared::Contract;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::{Acknowledged, ProbeLevel, Setup};
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::FaultAt;
+use synod_scenario::fault::Keep;
+use synod_scenario::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
 
 use super::due::{Due, Port};
 use super::holders::Holders;
@@ -131,11 +130,9 @@ impl<O: Observer> World<O> {
             })
             .collect();
         let plan = self.audit_plan.clone();
-        // Nobody looks at facts here, and the engine's contracts were evaluated when what the media hold was
-        // written. What hangs on the probe of another engine nobody knows.
-        let is_ours = self.subject.name() == engine_of_the_library().name();
+        // An audit reads no facts, and the engine's assertions were evaluated when the data was written.
         let probe = match &self.setup.bug {
-            _ if !is_ours => self.setup.probe,
+            _ if !self.subject.is_probe_independent() => self.setup.probe,
             Some(_) => ProbeLevel::BugsOnly,
             None => ProbeLevel::Nothing,
         };
@@ -335,10 +332,10 @@ impl<O: Observer> World<O> {
 mod tests {
     use super::super::testing::{plan, world, world_of};
     use super::*;
-    use crate::subject::synod::Synod;
+    use synod_builtin::paxos::Synod;
 
     #[test]
-    fn only_the_engine_of_the_library_is_audited_without_its_probe() {
+    fn only_a_probe_independent_engine_is_audited_without_its_probe() {
         let probe = |world: World<()>| {
             let fork = world.without_power(&[Node(0)], ());
             assert!(fork.judges_without_facts());

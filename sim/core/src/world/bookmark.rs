@@ -1,10 +1,10 @@
 //! Where the script is: the step that is next or under way, and what has been heard for it.
 
-use crate::history::operation::Text;
-use crate::ids::Node;
-use crate::plan::{Expectation, Plan, Verb};
-use crate::subject::process::{Facts, Subject};
-use crate::time::Instant;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Facts, Subject};
+use synod_adapter::time::Instant;
+use synod_linearizability::history::operation::Text;
+use synod_scenario::plan::{Expectation, Plan, Verb};
 
 use super::client::Finished;
 

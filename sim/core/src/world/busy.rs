@@ -2,10 +2,10 @@
 //! look at the clocks, and is taken, all at once, at its end: until then nothing of it can be seen
 //! from outside. A process that dies meanwhile has not taken it.
 
-use crate::ids::Node;
-use crate::subject::process::Input;
-use crate::time::Span;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Input;
+use synod_adapter::time::Span;
+use synod_check::trace::observer::Observer;
 
 use super::due::Due;
 use super::node::{Busy, State, Waiting};

@@ -7,11 +7,11 @@
 //! used again. An answer that comes later, or again, changes nothing that the client does; it is
 //! evidence.
 
-use crate::history::operation::{Call, Return, Text};
-use crate::ids::{Client, Node};
-use crate::subject::process::Session;
-use crate::time::{Instant, Span};
-use crate::trace::event::{Outcome, Stamp};
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::process::Session;
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Outcome, Stamp};
+use synod_linearizability::history::operation::{Call, Return, Text};
 
 /// Who wants to know.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,15 +1,14 @@
 //! All clients: what they send, what they make of replies, and the history that they leave.
 
+use synod_adapter::ids::Client;
+use synod_adapter::process::{Dialect, Subject};
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Event, Outcome};
+use synod_check::trace::observer::Observer;
+use synod_linearizability::history::operation::{Action, Return};
 use synod_reports::record::Operations;
-
-use crate::choices::{Label, Matter, Topic};
-use crate::history::operation::{Action, Return};
-use crate::ids::Client;
-use crate::plan::{Plan, Workload};
-use crate::subject::process::{Dialect, Subject};
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Outcome};
-use crate::trace::observer::Observer;
+use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::plan::{Plan, Workload};
 
 use super::client::{Ask, ClientState, Finished, OPEN_LOOP_MAX, Purpose, Request};
 use super::digest::Mark;
@@ -415,7 +414,11 @@ impl Clients {
     }
 }
 
-fn saw(seen: &mut Option<crate::history::operation::Text>, action: &Action, result: &Return) {
+fn saw(
+    seen: &mut Option<synod_linearizability::history::operation::Text>,
+    action: &Action,
+    result: &Return,
+) {
     match (action, result) {
         (_, Return::Value(value) | Return::Mismatch(value)) => seen.clone_from(value),
         (Action::Put(new) | Action::Cas { new, .. }, Return::Done) => *seen = Some(new.clone()),

@@ -5,10 +5,10 @@
 //! Integers only, exact both ways: `true_time(mono)` is the first true instant at which the
 //! monotonic clock shows at least `mono`.
 
-use crate::plan;
-use crate::subject::contract::Clocks;
-use crate::subject::process::Now;
-use crate::time::{Instant, Span};
+use synod_adapter::contract::Clocks;
+use synod_adapter::process::Now;
+use synod_adapter::time::{Instant, Span};
+use synod_scenario::plan;
 
 const MILLION: u64 = 1_000_000;
 

@@ -3,10 +3,10 @@
 //! A replica that is recovering or paused receives a command once it is ready and running. A
 //! command is dropped if the replica is down, if its process dies first, or at the heal.
 
-use crate::ids::{FaultNumber, Node};
-use crate::subject::process::Input;
-use crate::time::Span;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::Input;
+use synod_adapter::time::Span;
+use synod_check::trace::observer::Observer;
 
 use super::due::Due;
 use super::node::{Command, State, Waiting};

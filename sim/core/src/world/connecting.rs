@@ -1,19 +1,19 @@
 //! How sessions between replicas begin and end, and how that is noticed.
 //!
 //! One begins when both ends take part and can talk to each other, a journey there and back later.
-//! It ends as [`Links::Sessions`](crate::subject::contract::Links) says. Of an end each side hears
+//! It ends as [`Links::Sessions`](synod_adapter::contract::Links) says. Of an end each side hears
 //! by itself, after one journey or, every second time, after as long as the longest election
 //! timeout at most; the first that hears of it asks for the next. What a side sends counts for the
 //! session that it knows of, and goes nowhere once that has ended. What a process had sent before it
 //! died comes until the other side hears of the end, as the kernel of a killed process sends what is
 //! left in its buffers.
 
-use crate::choices::{Label, Matter, Topic};
-use crate::ids::Node;
-use crate::subject::process::Input;
-use crate::time::Span;
-use crate::trace::event::Event;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Input;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::{Label, Matter, Topic};
 
 use super::digest::Mark;
 use super::due::{Due, SessionDue};

@@ -1,8 +1,9 @@
 //! What a process says that it did: passed on to whoever observes the run, and counted.
 
-use crate::ids::Node;
-use crate::trace::event::{Event, Fact};
-use crate::trace::observer::Observer;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_check::trace::event::Event;
+use synod_check::trace::observer::Observer;
 
 use super::tally::Milestone;
 use super::world::World;
@@ -82,13 +83,13 @@ impl<O: Observer> World<O> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::synod::Synod;
     use crate::world::testing;
+    use synod_builtin::paxos::Synod;
 
     #[test]
     fn what_somebody_applied_is_chosen_and_the_others_lack_it() {
         let mut world = testing::world(testing::plan(3), ());
-        world.run_until(crate::time::Instant(100_000_000));
+        world.run_until(synod_adapter::time::Instant(100_000_000));
         assert!(world.behind(&[Node(1)]).is_empty());
         let (value, state) = (1, 1);
         world.facts.push(Fact::Applied {
@@ -107,7 +108,7 @@ mod tests {
     #[test]
     fn what_somebody_takes_for_decided_is_owed_by_all() {
         let mut world = testing::world(testing::plan(3), ());
-        world.run_until(crate::time::Instant(100_000_000));
+        world.run_until(synod_adapter::time::Instant(100_000_000));
         world.facts.push(Fact::Decided { below: 1000 });
         world.tell_facts(0);
         let lacks = world.behind(&[Node(0), Node(1)]);

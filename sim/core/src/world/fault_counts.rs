@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::ids::{FaultNumber, Node};
+use synod_adapter::ids::{FaultNumber, Node};
 
 use super::due::Port;
 use super::tally::Effect;

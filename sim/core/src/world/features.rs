@@ -4,9 +4,9 @@
 //! They are taken from what can be seen from outside, by the subject's reader, and from no fact, so
 //! that a search does not depend on how closely it is watched.
 
-use crate::ids::Node;
-use crate::time::Span;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::Node;
+use synod_adapter::time::Span;
+use synod_check::trace::observer::Observer;
 
 use super::due::{Due, Flight};
 use super::node::State;
@@ -120,14 +120,14 @@ fn number(locals: &[&Local]) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::fault::{Aim, Fault, MessageFault, Until, Who};
     use crate::world::testing;
+    use synod_scenario::fault::{Aim, Fault, MessageFault, Until, Who};
 
     /// The features after a second in which this fault held.
     fn features(fault: Fault) -> Vec<u64> {
         let mut world = testing::world(testing::with(&[(0, 2_000, fault)]), ());
         world.heeds_votes();
-        world.run_until(crate::time::Instant(1_000_000_000));
+        world.run_until(synod_adapter::time::Instant(1_000_000_000));
         let mut features = Vec::new();
         world.features(Span::from_millis(10), &mut features);
         features

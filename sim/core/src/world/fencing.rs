@@ -13,16 +13,15 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use synod_adapter::fact::BallotPair;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::Claim;
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::observer::Observer;
 use synod_port::files::Bytes;
-
-use crate::choices::{FaultAt, Label, Matter, Topic};
-use crate::ids::{FaultNumber, Node};
-use crate::plan::Healing;
-use crate::scenario::fault::{Cut, Fault, Keep, LinkFault, Partition, Side, Spots, Who};
-use crate::subject::process::Claim;
-use crate::time::{Instant, Span};
-use crate::trace::event::BallotPair;
-use crate::trace::observer::Observer;
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::{Cut, Fault, Keep, LinkFault, Partition, Side, Spots, Who};
+use synod_scenario::plan::Healing;
 
 use super::bookmark::Script;
 use super::disk::{Damage, Rot};

@@ -7,10 +7,9 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Durable, MediaReader, Reader};
 use synod_port::files::FileName;
-
-use crate::ids::Node;
-use crate::subject::process::{Durable, MediaReader, Reader};
 
 /// Votes for one value at one ballot.
 #[derive(Clone, Copy, Debug)]
@@ -193,8 +192,8 @@ impl Holders {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::subject::process::Subject;
-    use crate::subject::synod::Synod;
+    use synod_adapter::process::Subject;
+    use synod_builtin::paxos::Synod;
 
     fn three() -> Holders {
         Holders::new(3, Synod.reader().expect("it offers one")).expect("it shows media")

@@ -4,8 +4,9 @@
 //! Losing what no sync covered is no damage and excuses nothing, and neither does a failed sync, of
 //! which the subject was told. Damage is what hit synced data behind the subject's back.
 
-use crate::ids::Node;
-use crate::time::Instant;
+use synod_adapter::ids::Node;
+use synod_adapter::time::Instant;
+
 use crate::world::disk::{Damage, FlawId, Hit};
 
 /// What a quorum that is left alone owes to whoever asks it.

@@ -4,10 +4,9 @@
 //! that is in the middle of a step, and at the end. What it means to remove later is not asked: a file is gone or
 //! it is not, soon after the last failure of its disk.
 
+use synod_adapter::ids::Node;
+use synod_adapter::time::Span;
 use synod_port::files::FileName;
-
-use crate::ids::Node;
-use crate::time::Span;
 
 /// Who hears that its disk failed has so long to try again.
 pub(super) const RETRIED_WITHIN: Span = Span::from_millis(1000);

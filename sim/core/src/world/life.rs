@@ -2,14 +2,13 @@
 
 use std::fmt::Display;
 
-use crate::choices::{FaultAt, Label, Matter, Topic};
-use crate::ids::{FaultNumber, Node};
-use crate::scenario::fault::Keep;
-use crate::subject::process::Input;
-use crate::time::Span;
-use crate::trace::event::Event;
-use crate::trace::observer::Observer;
-use crate::vigil;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::Input;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::Keep;
 
 use super::digest::Mark;
 use super::disk::{Kept, Lost, PowerReport};
@@ -17,6 +16,7 @@ use super::due::Due;
 use super::node::{Death, Doom, State};
 use super::tally::{Effect, Milestone};
 use super::world::{UnexplainedHalt, World, entropy};
+use crate::vigil;
 
 /// A death in recovery comes after fewer disk operations than this, or when recovery ends.
 const RECOVERY_OPERATIONS: u64 = 40;

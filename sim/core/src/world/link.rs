@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::time::{Instant, Span};
+use synod_adapter::time::{Instant, Span};
 
 use super::due::Flight;
 

@@ -1,13 +1,12 @@
 //! Moments of what processes do, which faults wait for: a process dies before it does such a thing, or the
 //! network is cut just before that is done.
 
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Answer, Output};
+use synod_check::trace::observer::Observer;
 use synod_port::files::{DiskOp, FileName};
-
-use crate::ids::Node;
-use crate::scenario::fault::{DiskWork, Fault, Moment};
-use crate::scenario::kinds::include;
-use crate::subject::process::{Answer, Output};
-use crate::trace::observer::Observer;
+use synod_scenario::fault::{DiskWork, Fault, Moment};
+use synod_scenario::kinds::include;
 
 use super::active::Active;
 use super::world::World;
@@ -86,7 +85,7 @@ fn is_work(what: &DiskOp, work: DiskWork, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::value::Word;
+    use synod_scenario::value::Word;
 
     #[test]
     fn an_operation_is_one_kind_of_work_on_its_own_files() {

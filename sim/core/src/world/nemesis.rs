@@ -5,13 +5,13 @@
 //! that faults may overlap. A process comes back at the end of the last fault that keeps it down, or that
 //! pauses it.
 
-use crate::choices::FaultAt;
-use crate::ids::{FaultNumber, Node};
-use crate::plan::Healing;
-use crate::scenario::fault::{Boundary, Cut, DamageBudget, Fault, Outside, Partition, Who};
-use crate::time::Span;
-use crate::trace::event::Event;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::FaultAt;
+use synod_scenario::fault::{Boundary, Cut, DamageBudget, Fault, Outside, Partition, Who};
+use synod_scenario::plan::Healing;
 
 use super::active::Active;
 use super::digest::{Digest, Mark};

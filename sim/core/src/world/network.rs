@@ -18,17 +18,16 @@
 
 use std::sync::Arc;
 
+use synod_adapter::contract::Links;
+use synod_adapter::process::Reader;
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Event, Fate};
+use synod_check::trace::observer::Observer;
 use synod_port::files::Bytes;
-
-use crate::choices::overrides::Passage;
-use crate::choices::{Label, Matter, Topic};
-use crate::plan;
-use crate::scenario::fault::LinkFault;
-use crate::subject::contract::Links;
-use crate::subject::process::Reader;
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Fate};
-use crate::trace::observer::Observer;
+use synod_scenario::choices::overrides::Passage;
+use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::fault::LinkFault;
+use synod_scenario::plan;
 
 use super::aimed::{Aimed, Keeper};
 use super::digest::{Digest, Mark};

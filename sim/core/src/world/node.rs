@@ -2,12 +2,11 @@
 
 use std::collections::VecDeque;
 
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::{Now, Process};
+use synod_adapter::time::{Instant, Span};
 use synod_port::files::{DiskError, DiskOk, OpId};
-
-use crate::ids::{FaultNumber, Node};
-use crate::scenario::fault::{Keep, Moment};
-use crate::subject::process::{Now, Process};
-use crate::time::{Instant, Span};
+use synod_scenario::fault::{Keep, Moment};
 
 use super::clock::Clock;
 use super::disk::{Disk, Ticket};

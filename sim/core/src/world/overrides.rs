@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::choices::overrides::{
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::process::Description;
+use synod_scenario::choices::overrides::{
     MessageName, Operation, OperationName, Override, Passage, Treatment,
 };
-use crate::ids::{Endpoint, Node};
-use crate::subject::process::Description;
 
 /// Those of a plan, and how often what each names has come by.
 #[derive(Clone)]

@@ -1,8 +1,8 @@
 //! From the shape of a partition to the links that it cuts. Nothing is drawn here: the plan has the
 //! replicas in an order, and the world knows who leads.
 
-use crate::ids::{Client, Node};
-use crate::scenario::fault::Cut;
+use synod_adapter::ids::{Client, Node};
+use synod_scenario::fault::Cut;
 
 use super::due::Port;
 

@@ -3,16 +3,17 @@
 
 use std::sync::Arc;
 
-use crate::choices::Seeded;
-use crate::plan::{
-    Checks, Clock, Cluster, Disk, Distribution, End, Heal, Knobs, Mix, Network, Plan, Workload,
+use synod_adapter::process::{ProbeLevel, Setup};
+use synod_adapter::settings::Knobs;
+use synod_adapter::time::{Instant, Span};
+use synod_scenario::choices::Seeded;
+use synod_scenario::fault::{DamageBudget, Outside};
+use synod_scenario::plan::{
+    Checks, Clock, Cluster, Disk, Distribution, End, Heal, Mix, Network, Plan, Workload,
 };
-use crate::scenario::fault::{DamageBudget, Outside};
-use crate::subject::ping::Ping;
-use crate::subject::process::{ProbeLevel, Setup};
-use crate::time::{Instant, Span};
 
 use super::world::World;
+use crate::ping::Ping;
 
 /// What the hosts came to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +28,7 @@ pub struct Pinged {
 
 /// The workload of the benchmark, fixed: five hosts, exponential delays of 1 ms, 0.1 % of the
 /// messages lost, 0.1 % copied, 0.01 % damaged.
-pub(crate) fn plan(seed: u64) -> Plan {
+pub fn plan(seed: u64) -> Plan {
     let none = Distribution::Constant(Span(0));
     Plan {
         scenario: "ping".to_owned(),
@@ -92,7 +93,7 @@ pub(crate) fn plan(seed: u64) -> Plan {
             time: Instant(u64::MAX),
             events: u64::MAX,
         },
-        strategy: crate::choices::Strategy::default(),
+        strategy: synod_scenario::choices::Strategy::default(),
         overrides: Vec::new(),
         branches: Vec::new(),
         strikes: Vec::new(),

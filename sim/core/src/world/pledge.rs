@@ -1,12 +1,11 @@
 //! A promise or a vote that was picked for the fencing audit, and what it is put through.
 
+use synod_adapter::contract::Links;
+use synod_adapter::fact::BallotPair;
+use synod_adapter::ids::Node;
 use synod_port::files::Bytes;
-
-use crate::ids::Node;
-use crate::plan::Plan;
-use crate::scenario::fault::{Fault, MessageFault};
-use crate::subject::contract::Links;
-use crate::trace::event::BallotPair;
+use synod_scenario::fault::{Fault, MessageFault};
+use synod_scenario::plan::Plan;
 
 /// What a pledge is put through. But for a bridge, what the candidate says is held back meanwhile.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

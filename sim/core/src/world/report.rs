@@ -2,18 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::{Process, Setup, Subject};
+use synod_adapter::time::Instant;
+use synod_check::panics::caught;
+use synod_check::trace::event::{Outcome, Sent, Stamp};
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::Failure;
+use synod_linearizability::history::operation::Action;
 use synod_reports::record::{Operations, Service};
-
-use crate::choices::overrides::Override;
-use crate::history::operation::Action;
-use crate::ids::{FaultNumber, Node};
-use crate::panics::caught;
-use crate::scenario::fault::Outside;
-use crate::subject::process::{Process, Setup, Subject};
-use crate::time::Instant;
-use crate::trace::event::{Outcome, Sent, Stamp};
-use crate::trace::observer::Observer;
-use crate::verdict::Failure;
+use synod_scenario::choices::overrides::Override;
+use synod_scenario::fault::Outside;
 
 use super::due::Due;
 use super::ledger::Ledger;

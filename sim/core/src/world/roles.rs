@@ -4,8 +4,8 @@
 //! Facts are not used, though they would be exact: a role decides whom a fault hits, and a run must
 //! not depend on how closely it is watched.
 
-use crate::ids::Node;
-use crate::time::{Instant, Span};
+use synod_adapter::ids::Node;
+use synod_adapter::time::{Instant, Span};
 
 /// What is known about who leads.
 #[derive(Clone, Debug)]

@@ -4,17 +4,17 @@
 //! is watched. Who leads is told from outside; that replicas are caught up can be told from facts
 //! only, so that step always takes its whole time, and is judged at its end, if there are facts.
 
-use crate::check::jury::EXPECTATION;
-use crate::history::operation::{Action, Call, Return, Text};
-use crate::ids::Node;
-use crate::plan::{Expectation, Expected, Plan, Verb, When};
-use crate::scenario::asking::Slots;
-use crate::scenario::fault::{Boundary, Fault, Who};
-use crate::time::Span;
-use crate::trace::event::Outcome;
-use crate::trace::observer::Observer;
-use crate::verdict::Failure;
+use synod_adapter::ids::Node;
+use synod_adapter::time::Span;
+use synod_check::checkers::jury::EXPECTATION;
+use synod_check::trace::event::Outcome;
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::Failure;
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_reports::record::Verdict;
+use synod_scenario::asking::Slots;
+use synod_scenario::fault::{Boundary, Fault, Who};
+use synod_scenario::plan::{Expectation, Expected, Plan, Verb, When};
 
 use super::bookmark::{Expecting, Phase, Running, is_shown};
 use super::client::{Ask, Purpose};

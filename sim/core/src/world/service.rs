@@ -3,12 +3,11 @@
 
 use std::hash::{Hash, Hasher};
 
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::Outcome;
+use synod_linearizability::history::operation::Call;
 use synod_reports::record::{Costs, Service as Record};
 use xxhash_rust::xxh3::Xxh3Default;
-
-use crate::history::operation::Call;
-use crate::time::{Instant, Span};
-use crate::trace::event::Outcome;
 
 /// What was seen so far.
 #[derive(Clone, Debug, Default)]
@@ -91,7 +90,7 @@ impl Service {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::operation::{Action, Return};
+    use synod_linearizability::history::operation::{Action, Return};
 
     fn at(millis: u64) -> Instant {
         Instant(millis * 1_000_000)

@@ -3,12 +3,14 @@
 
 use std::fmt::Arguments;
 
-use crate::choices::{CERTAIN, Choices};
-use crate::ids::{Endpoint, Node};
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Fate, Stamp};
-use crate::trace::logged;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Event, Fate, Stamp};
+use synod_check::trace::logged;
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::Label;
+use synod_scenario::choices::{CERTAIN, Choices};
+use synod_scenario::plan::{Distribution, Plan};
 
 use super::agenda::Agenda;
 use super::digest::{Digest, Mark};
@@ -16,8 +18,6 @@ use super::due::{Due, Port};
 use super::fault_counts::{FaultCounts, Site};
 use super::overrides::Overrides;
 use super::tally::{Effect, Milestone, Tally};
-use crate::choices::Label;
-use crate::plan::{Distribution, Plan};
 
 /// The shared part of a world.
 pub(super) struct Stage<O> {

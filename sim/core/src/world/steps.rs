@@ -1,17 +1,15 @@
 //! Feeding a process its inputs, and doing what it asks for.
 
+use synod_adapter::ids::{Client, FaultNumber, Node};
+use synod_adapter::process::MISUSE;
+use synod_adapter::process::{Input, Output};
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_check::trace::observer::Observer;
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
-
-use crate::choices::overrides::{Operation, Treatment};
-use crate::choices::{FaultAt, Label, Matter, Topic};
-use crate::ids::{Client, FaultNumber, Node};
-use crate::panics::MISUSE;
-use crate::scenario::fault::Until;
-use crate::subject::process::{Input, Output};
-use crate::time::Span;
-use crate::trace::event::Event;
-use crate::trace::observer::Observer;
-use crate::vigil;
+use synod_scenario::choices::overrides::{Operation, Treatment};
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::Until;
 
 use super::digest::{Digest, Mark};
 use super::disk::{Fate, Synced, Ticket};
@@ -21,6 +19,7 @@ use super::node::{Death, Doom, INBOX_MAX, Stalled, State, Waiting};
 use super::roles::Shown;
 use super::tally::{Effect, Milestone};
 use super::world::World;
+use crate::vigil;
 
 /// What follows from doing one output.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -3,12 +3,12 @@
 //! The step goes as far as it is told, and what it asks for beyond is never done. The death itself
 //! comes when the event is over: until then nothing else of that replica happens.
 
-use crate::choices::loose::Loose;
-use crate::choices::strike::{Blow, Strike};
-use crate::ids::Node;
-use crate::scenario::fault::Keep;
-use crate::subject::process::Output;
-use crate::trace::observer::Observer;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Output;
+use synod_check::trace::observer::Observer;
+use synod_scenario::choices::loose::Loose;
+use synod_scenario::choices::strike::{Blow, Strike};
+use synod_scenario::fault::Keep;
 
 use super::cut::Cut;
 use super::disk::Kept;

@@ -1,9 +1,8 @@
 //! How often each fault kind took effect and each milestone was reached: what happened, never what
 //! was planned.
 
+use synod_adapter::process::{Facts, Subject};
 use synod_reports::record::Costs;
-
-use crate::subject::process::{Facts, Subject};
 
 macro_rules! counted {
     ($(#[$docs:meta])* $name:ident { $($(#[$doc:meta])+ $variant:ident = $text:literal,)+ }) => {
@@ -225,11 +224,11 @@ impl Default for Tally {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::fault::{
+    use synod_adapter::time::Span;
+    use synod_scenario::fault::{
         Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Partition, Spots, Until, Who,
     };
-    use crate::scenario::value::Word;
-    use crate::time::Span;
+    use synod_scenario::value::Word;
 
     #[test]
     fn messages_wait_for_milestones() {

@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use crate::ids::{Endpoint, Node};
-use crate::plan::{Distribution, Plan};
-use crate::scenario::fault::{
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Event, Outcome, Stamp};
+use synod_check::trace::observer::Observer;
+use synod_scenario::fault::{
     Aim, Boundary, Cut, Fault, Keep, LinkFault, MessageFault, Moment, Spots, Until, Who,
 };
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Outcome, Stamp};
-use crate::trace::observer::Observer;
+use synod_scenario::plan::{Distribution, Plan};
 
 use super::audit::Answered;
 use super::tally::{Effect, Milestone};

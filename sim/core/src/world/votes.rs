@@ -5,8 +5,8 @@
 //! replica says of itself otherwise: the messages are read as they are sent, by the subject's
 //! reader.
 
-use crate::ids::Node;
-use crate::subject::process::{Claim, Reader};
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Claim, Reader};
 
 /// So many slots are remembered, the newest.
 const SLOTS: usize = 64;

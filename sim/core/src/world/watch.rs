@@ -8,11 +8,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use synod_adapter::fact::value_hash;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Output;
 use synod_port::files::{DiskOp, FileName, OpId};
-
-use crate::ids::Node;
-use crate::subject::process::Output;
-use crate::trace::event::value_hash;
 
 /// Files whose names differ in their number alone.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -207,7 +206,7 @@ fn change(what: &DiskOp) -> Option<(&'static str, [Option<Class>; 2])> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Client;
+    use synod_adapter::ids::Client;
 
     #[test]
     fn what_is_said_in_other_words_is_another_thing() {

@@ -6,9 +6,9 @@
 
 use std::sync::Arc;
 
-use crate::choices::{CERTAIN, Choices, Label, Topic};
-use crate::history::operation::{Action, Call, FILLER, Text};
-use crate::plan::{Plan, Verb, Workload};
+use synod_linearizability::history::operation::{Action, Call, FILLER, Text};
+use synod_scenario::choices::{CERTAIN, Choices, Label, Topic};
+use synod_scenario::plan::{Plan, Verb, Workload};
 
 /// The keys of a run.
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ impl Keys {
             let key = match &step.verb {
                 Verb::Invoke { call, .. } => &call.key,
                 Verb::Expect {
-                    what: crate::plan::Expectation::Value { key, .. },
+                    what: synod_scenario::plan::Expectation::Value { key, .. },
                     ..
                 } => key,
                 _ => continue,
@@ -185,9 +185,9 @@ fn text(text: &str) -> Text {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::choices::Seeded;
-    use crate::plan::{Expectation, Mix, Step, When};
     use crate::world::testing;
+    use synod_scenario::choices::Seeded;
+    use synod_scenario::plan::{Expectation, Mix, Step, When};
 
     #[test]
     fn a_third_of_the_keys_take_appends_only() {

@@ -6,18 +6,19 @@
 
 use std::sync::Arc;
 
-use crate::choices::{Choices, FaultAt, Label, Matter, Topic};
-use crate::history::operation::{Action, Call};
-use crate::ids::{Client, FaultNumber, Node};
-use crate::plan::Plan;
-use crate::scenario::fault::{Fault, Partition};
-use crate::subject::contract::Links;
-use crate::subject::declared::Contract;
-use crate::subject::process::{Output, Setup, Subject};
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Fact, Outcome};
-use crate::trace::observer::Observer;
-use crate::verdict::Failure;
+use synod_adapter::contract::Links;
+use synod_adapter::declared::Contract;
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::{Client, FaultNumber, Node};
+use synod_adapter::process::{Output, Setup, Subject};
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Event, Outcome};
+use synod_check::trace::observer::Observer;
+use synod_check::verdict::Failure;
+use synod_linearizability::history::operation::{Action, Call};
+use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::{Fault, Partition};
+use synod_scenario::plan::Plan;
 
 use super::active::Active;
 use super::bookmark::Script;
@@ -521,8 +522,8 @@ impl<O: Observer> World<O> {
 /// Clients of the workload and those that a script names.
 fn clients(plan: &Plan) -> u16 {
     let scripted = plan.script.iter().filter_map(|step| match &step.verb {
-        crate::plan::Verb::Invoke { client, .. } => Some(client.0 + 1),
-        crate::plan::Verb::Inject { fault, .. } => match fault.itself() {
+        synod_scenario::plan::Verb::Invoke { client, .. } => Some(client.0 + 1),
+        synod_scenario::plan::Verb::Inject { fault, .. } => match fault.itself() {
             Fault::Partition(Partition::Groups(sides)) => sides
                 .iter()
                 .flat_map(|side| &side.clients)

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::chain::{Answer, judge};
-use crate::check::linearizability::check::ByKey;
-use crate::check::linearizability::online::Online;
-use crate::check::linearizability::partition::{Partition, Renumber, Timed};
+use crate::checker::budget::Budget;
+use crate::checker::chain::{Answer, judge};
+use crate::checker::check::ByKey;
+use crate::checker::online::Online;
+use crate::checker::partition::{Partition, Renumber, Timed};
 use crate::history::operation::Text;
 use crate::history::recorded::{History, Place, What};
 use crate::history::values::{ABSENT, Val};
@@ -115,9 +115,9 @@ impl Aftermath {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::check::Verdict;
-    use crate::check::linearizability::generate::{Shape, generate};
-    use crate::check::linearizability::online::tests::replayed;
+    use crate::checker::check::Verdict;
+    use crate::checker::generate::{Shape, generate};
+    use crate::checker::online::tests::replayed;
     use crate::history::operation::{Action, Call, Return};
 
     /// The whole history with that read at its end, judged in one go.

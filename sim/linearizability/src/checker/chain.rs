@@ -1,17 +1,17 @@
 //! The algorithms one after another: the cheapest that can decide does.
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Partition, Places, Step};
-use crate::check::linearizability::portfolio::{Part, both};
-use crate::check::linearizability::register::RegisterMachine;
-use crate::check::linearizability::repair::repair;
-use crate::check::linearizability::restriction::{certified, refuted};
-use crate::check::linearizability::search::Ending;
-use crate::check::linearizability::turns::InTurn;
-use crate::check::linearizability::witness::{Refuted, log_order, replay};
-use crate::check::linearizability::zones::{Zones, zones};
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::contradiction::Contradiction;
+use crate::checker::machine::Machine;
+use crate::checker::partition::{OPEN, Partition, Places, Step};
+use crate::checker::portfolio::{Part, both};
+use crate::checker::register::RegisterMachine;
+use crate::checker::repair::repair;
+use crate::checker::restriction::{certified, refuted};
+use crate::checker::search::Ending;
+use crate::checker::turns::InTurn;
+use crate::checker::witness::{Refuted, log_order, replay};
+use crate::checker::zones::{Zones, zones};
 
 /// Which algorithm decided.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@
 //! A value tells its history only if it can be read in one way; if it can be read in two, nothing
 //! is said.
 
-use crate::check::linearizability::partition::Partition;
+use crate::checker::partition::Partition;
 use crate::history::table::Table;
 use crate::history::values::{ABSENT, Val};
 

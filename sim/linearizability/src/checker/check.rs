@@ -1,11 +1,11 @@
 //! A whole history: key by key, the cheapest first, until one is not linearizable.
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::chain::{Answer, Judged, Method, judge};
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::partition::{Partition, Renumber, Timed};
-use crate::check::linearizability::turns::turns;
-use crate::check::linearizability::witness::Refuted;
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::chain::{Answer, Judged, Method, judge};
+use crate::checker::contradiction::Contradiction;
+use crate::checker::partition::{Partition, Renumber, Timed};
+use crate::checker::turns::turns;
+use crate::checker::witness::Refuted;
 use crate::history::recorded::{History, NEVER, Outcome};
 
 /// The answer for a history.

@@ -4,8 +4,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use crate::check::linearizability::machine::{Machine, Numbered};
-use crate::check::linearizability::partition::{OPEN, Partition, Step};
+use crate::checker::machine::{Machine, Numbered};
+use crate::checker::partition::{OPEN, Partition, Step};
 use crate::history::recorded::{Asked, History, Outcome, Recorded};
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Val};

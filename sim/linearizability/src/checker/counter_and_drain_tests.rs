@@ -6,9 +6,9 @@ use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde_json::{Value, json};
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::check::Verdict;
-use crate::check::linearizability::models::check_data_type;
+use crate::checker::budget::Budget;
+use crate::checker::check::Verdict;
+use crate::checker::models::check_data_type;
 use crate::history::input::{DataType, HistoryReader, ReadOptions};
 
 /// An atomic step of an operation.

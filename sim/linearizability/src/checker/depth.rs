@@ -10,16 +10,14 @@
 //! Of the operations that may come next those are tried first after which the one that must return
 //! next is possible, then those that must return soonest, then the unknown ones.
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::mask::{Mask, next_common};
-use crate::check::linearizability::partition::{OPEN, Step};
-use crate::check::linearizability::path::Path;
-use crate::check::linearizability::room::{Pile, room};
-use crate::check::linearizability::search::{
-    Configuration, Ending, Line, Remember, compared, widest,
-};
-use crate::check::linearizability::used::UsedSets;
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::machine::Machine;
+use crate::checker::mask::{Mask, next_common};
+use crate::checker::partition::{OPEN, Step};
+use crate::checker::path::Path;
+use crate::checker::room::{Pile, room};
+use crate::checker::search::{Configuration, Ending, Line, Remember, compared, widest};
+use crate::checker::used::UsedSets;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
 

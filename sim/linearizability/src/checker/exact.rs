@@ -1,7 +1,7 @@
 //! The register that knows nothing of the future, to hold the other against.
 
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::Partition;
+use crate::checker::machine::Machine;
+use crate::checker::partition::Partition;
 use crate::history::recorded::What;
 use crate::history::spec::Effect;
 use crate::history::values::{ABSENT, Val, Values};

@@ -1,10 +1,10 @@
 //! One return within the general search: every order of open operations that ends with the one that
 //! returns.
 
-use crate::check::linearizability::budget::Exhausted;
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::mask::{Mask, next_common};
-use crate::check::linearizability::search::{Configuration, Progress, Search, compared};
+use crate::checker::budget::Exhausted;
+use crate::checker::machine::Machine;
+use crate::checker::mask::{Mask, next_common};
+use crate::checker::search::{Configuration, Progress, Search, compared};
 use crate::history::spec::Effect;
 
 /// An open operation that may take effect next.
@@ -230,10 +230,10 @@ mod tests {
     use std::cell::Cell;
 
     use super::*;
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::partition::{Partition, Renumber, Timed};
-    use crate::check::linearizability::register::RegisterMachine;
-    use crate::check::linearizability::search::{Ending, Line, Remember};
+    use crate::checker::budget::Budget;
+    use crate::checker::partition::{Partition, Renumber, Timed};
+    use crate::checker::register::RegisterMachine;
+    use crate::checker::search::{Ending, Line, Remember};
     use crate::history::recorded::{NEVER, What};
     use crate::history::values::{ABSENT, Val, Values};
 

@@ -273,8 +273,8 @@ fn number(values: &mut Values, number: u32) -> Val {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::check::{Verdict, check};
+    use crate::checker::budget::Budget;
+    use crate::checker::check::{Verdict, check};
 
     #[test]
     fn what_is_generated_is_linearizable_and_the_same_each_time() {

@@ -7,7 +7,7 @@
 
 use std::hash::{Hash, Hasher};
 
-use crate::check::linearizability::room::Pile;
+use crate::checker::room::Pile;
 use crate::history::spec::{Effect, Spec};
 use crate::history::table::{Fixed, Table};
 

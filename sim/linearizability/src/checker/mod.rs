@@ -55,7 +55,7 @@ pub mod repair;
 pub mod restriction;
 mod room;
 pub mod search;
-pub(crate) mod sensitivity;
+pub mod sensitivity;
 mod set_order;
 #[cfg(test)]
 mod small;

@@ -7,18 +7,18 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::linearizability::answer::{Explanation, Stuck, explain, shortest, stuck};
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::chain::{Answer, Judged, Method, searched};
-use crate::check::linearizability::check::{ByKey, Report, Verdict, check, over_keys};
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::counter::{Counter, CounterMachine, CounterOperation};
-use crate::check::linearizability::machine::{Interned, Machine};
-use crate::check::linearizability::partition::{Partition, Renumber, Timed};
-use crate::check::linearizability::search::{Ending, Remember, search};
-use crate::check::linearizability::turns::{InTurn, turns};
-use crate::check::linearizability::unmade::{Use, unmade};
-use crate::check::linearizability::{queue_order, set_order};
+use crate::checker::answer::{Explanation, Stuck, explain, shortest, stuck};
+use crate::checker::budget::Budget;
+use crate::checker::chain::{Answer, Judged, Method, searched};
+use crate::checker::check::{ByKey, Report, Verdict, check, over_keys};
+use crate::checker::contradiction::Contradiction;
+use crate::checker::counter::{Counter, CounterMachine, CounterOperation};
+use crate::checker::machine::{Interned, Machine};
+use crate::checker::partition::{Partition, Renumber, Timed};
+use crate::checker::search::{Ending, Remember, search};
+use crate::checker::turns::{InTurn, turns};
+use crate::checker::unmade::{Use, unmade};
+use crate::checker::{queue_order, set_order};
 use crate::history::input::{DataType, Model};
 use crate::history::multi_register::{Access, MultiRegister, accesses};
 use crate::history::queue::{Queue, QueueOperation};
@@ -554,8 +554,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::check::linearizability::small::drawn;
-    use crate::check::linearizability::small_objects::{Small, small_object};
+    use crate::checker::small::drawn;
+    use crate::checker::small_objects::{Small, small_object};
 
     /// The verdict is that of brute force, over the whole and over the shortest prefix.
     fn agrees(small: &Small, model: Model) -> Result<Report, TestCaseError> {

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::check::{Report, check};
+use crate::checker::budget::Budget;
+use crate::checker::check::{Report, check};
 use crate::history::operation::{Action, Call, Return, Text};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
 use crate::history::values::{ABSENT, Val, Values};
@@ -276,7 +276,7 @@ fn optional(values: &mut Values, value: Option<&Text>) -> Val {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use crate::check::linearizability::check::Verdict;
+    use crate::checker::check::Verdict;
 
     /// Tells a recorded history of strings as if it happened now.
     pub fn replayed(history: &History, mut online: Online) -> Online {

@@ -1,8 +1,8 @@
 //! How a configuration came about, so that a search can show an order and not only a verdict.
 
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::Step;
-use crate::check::linearizability::room::room;
+use crate::checker::machine::Machine;
+use crate::checker::partition::Step;
+use crate::checker::room::room;
 use crate::history::spec::Effect;
 
 /// The tree of all orders that a search followed; number zero is its root.

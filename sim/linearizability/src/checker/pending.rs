@@ -7,7 +7,7 @@
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 
-use crate::check::linearizability::generate::{Shape, generate};
+use crate::checker::generate::{Shape, generate};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded};
 use crate::history::values::{ABSENT, Form, Val};
 
@@ -214,8 +214,8 @@ fn push(history: &mut History, asked: Asked, outcome: Outcome, times: (u64, u64)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::check::{Verdict, check};
+    use crate::checker::budget::Budget;
+    use crate::checker::check::{Verdict, check};
 
     #[test]
     fn known_verdicts_come_out_within_a_part_of_the_budget() {

@@ -9,9 +9,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Step};
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::machine::Machine;
+use crate::checker::partition::{OPEN, Step};
 
 /// Whether there is an order. `steps` are in the order of their calls.
 ///

@@ -5,12 +5,12 @@
 //! than the last, so that the one that would end first does so at the cost of a few times its own.
 //! Turns are counted in steps, so that everything happens again on every machine.
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::depth::Depth;
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::mask::Mask;
-use crate::check::linearizability::partition::Step;
-use crate::check::linearizability::search::{Ending, Line, Remember, Search, widest};
+use crate::checker::budget::Budget;
+use crate::checker::depth::Depth;
+use crate::checker::machine::Machine;
+use crate::checker::mask::Mask;
+use crate::checker::partition::Step;
+use crate::checker::search::{Ending, Line, Remember, Search, widest};
 
 /// Which search came to the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -23,7 +23,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::linearizability::partition::{OPEN, Step};
+use crate::checker::partition::{OPEN, Step};
 use crate::history::queue::QueueOperation;
 use crate::history::values::Val;
 

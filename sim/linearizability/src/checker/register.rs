@@ -6,9 +6,9 @@
 //! be asked for: it is kept as a range of the sorted list of those values and a length, so no
 //! concatenation is ever made, and a state that begins none of them is dead.
 
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Partition, Step};
-use crate::check::linearizability::room::room;
+use crate::checker::machine::Machine;
+use crate::checker::partition::{OPEN, Partition, Step};
+use crate::checker::room::room;
 use crate::history::recorded::What;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};

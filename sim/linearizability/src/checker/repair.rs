@@ -12,9 +12,9 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Step};
+use crate::checker::budget::Budget;
+use crate::checker::machine::Machine;
+use crate::checker::partition::{OPEN, Step};
 use crate::history::spec::Effect;
 
 /// Longer chains are left to the search.
@@ -205,9 +205,9 @@ impl<K: Machine> Repair<'_, K> {
 
 #[cfg(test)]
 mod tests {
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::check::Verdict;
-    use crate::check::linearizability::online::Online;
+    use crate::checker::budget::Budget;
+    use crate::checker::check::Verdict;
+    use crate::checker::online::Online;
     use crate::history::operation::{Action, Call, Return, Text};
     use crate::history::recorded::Place;
 

@@ -11,13 +11,13 @@
 //! That serves twice: to check what zones say by a search that knows nothing of them, and to let
 //! zones refute a history of which only some values are written once.
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::depth::depth_first;
-use crate::check::linearizability::partition::{OPEN, Partition, Step, Turns};
-use crate::check::linearizability::register::RegisterMachine;
-use crate::check::linearizability::search::Ending;
-use crate::check::linearizability::zones::{Zones, zones};
+use crate::checker::budget::Budget;
+use crate::checker::contradiction::Contradiction;
+use crate::checker::depth::depth_first;
+use crate::checker::partition::{OPEN, Partition, Step, Turns};
+use crate::checker::register::RegisterMachine;
+use crate::checker::search::Ending;
+use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::What;
 use crate::history::values::{ABSENT, Val};
 

@@ -19,13 +19,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::mask::Mask;
-use crate::check::linearizability::partition::{OPEN, Step};
-use crate::check::linearizability::path::Path;
-use crate::check::linearizability::room::{Pile, room};
-use crate::check::linearizability::used::UsedSets;
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::machine::Machine;
+use crate::checker::mask::Mask;
+use crate::checker::partition::{OPEN, Step};
+use crate::checker::path::Path;
+use crate::checker::room::{Pile, room};
+use crate::checker::used::UsedSets;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
 
@@ -568,8 +568,8 @@ const COMPARED: usize = 128;
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::partition::{Partition, Renumber, Timed};
-    use crate::check::linearizability::register::RegisterMachine;
+    use crate::checker::partition::{Partition, Renumber, Timed};
+    use crate::checker::register::RegisterMachine;
     use crate::history::recorded::What;
     use crate::history::values::{ABSENT, Values};
 

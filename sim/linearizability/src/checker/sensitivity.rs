@@ -1,8 +1,8 @@
 //! Finds out whether a verdict rests on a convention, by checking the history under the opposite one.
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::check::Verdict;
-use crate::check::linearizability::models::verdict;
+use crate::checker::budget::Budget;
+use crate::checker::check::Verdict;
+use crate::checker::models::verdict;
 use crate::history::input::{Conventions, DataType, FailedCas, LoadedHistory, Nil, Wanted};
 use crate::history::values::{ABSENT, Form, Val};
 

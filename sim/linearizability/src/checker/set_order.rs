@@ -13,7 +13,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::linearizability::partition::{OPEN, Step};
+use crate::checker::partition::{OPEN, Step};
 use crate::history::set::SetOperation;
 use crate::history::values::Val;
 

@@ -5,7 +5,7 @@
 
 use proptest::prelude::*;
 
-use crate::check::linearizability::partition::Timed;
+use crate::checker::partition::Timed;
 use crate::history::recorded::{NEVER, What};
 use crate::history::values::{ABSENT, Val, Values};
 

@@ -5,23 +5,24 @@ use std::cell::RefCell;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::chain::{Answer, Method, judge};
-use crate::check::linearizability::check::Verdict;
-use crate::check::linearizability::depth::depth_first;
-use crate::check::linearizability::exact::ExactMachine;
-use crate::check::linearizability::machine::Interned;
-use crate::check::linearizability::online::{Online, tests::replayed};
-use crate::check::linearizability::partition::{OPEN, Partition, Places, Renumber, Timed};
-use crate::check::linearizability::plain::plain;
-use crate::check::linearizability::portfolio::both;
-use crate::check::linearizability::register::RegisterMachine;
-use crate::check::linearizability::repair::repair;
-use crate::check::linearizability::restriction::{certified, refuted};
-use crate::check::linearizability::search::{Ending, Remember, search};
-use crate::check::linearizability::small::{Drawn, Shape, Small, brute_force, drawn, small};
-use crate::check::linearizability::witness::{Refuted, log_order, replay};
-use crate::check::linearizability::zones::{Zones, zones};
+use crate::checker::budget::Budget;
+use crate::checker::chain::{Answer, Method, judge};
+use crate::checker::check::Verdict;
+use crate::checker::depth::depth_first;
+use crate::checker::exact::ExactMachine;
+use crate::checker::machine::Interned;
+use crate::checker::online::Online;
+use crate::checker::online::tests::replayed;
+use crate::checker::partition::{OPEN, Partition, Places, Renumber, Timed};
+use crate::checker::plain::plain;
+use crate::checker::portfolio::both;
+use crate::checker::register::RegisterMachine;
+use crate::checker::repair::repair;
+use crate::checker::restriction::{certified, refuted};
+use crate::checker::search::{Ending, Remember, search};
+use crate::checker::small::{Drawn, Shape, Small, brute_force, drawn, small};
+use crate::checker::witness::{Refuted, log_order, replay};
+use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Val, Values};
@@ -29,7 +30,7 @@ use crate::history::values::{ABSENT, Val, Values};
 /// A partition's operations as if they were an input.
 fn retimed(partition: &Partition<'_>) -> Vec<Timed> {
     let global = |value: Val| partition.vals[value.0 as usize];
-    let retimed = |step: &crate::check::linearizability::partition::Step| {
+    let retimed = |step: &crate::checker::partition::Step| {
         let what = match step.what {
             What::Read(value) => What::Read(global(value)),
             What::Differs(value) => What::Differs(global(value)),
@@ -411,7 +412,7 @@ fn from_elsewhere(
 
 #[test]
 fn a_read_follows_the_command_at_its_place() {
-    use crate::check::linearizability::check::check;
+    use crate::checker::check::check;
     use crate::history::input::{Format, Model, read};
     let text = include_str!(
         "../../../tests/histories/linearizable/reads-follow-their-place.register.jsonl"
@@ -481,8 +482,8 @@ fn unique_appends() {
 /// found or harmless for all of them alike.
 #[test]
 fn machines_and_zones_agree_on_larger_histories() {
-    use crate::check::linearizability::check::ByKey;
-    use crate::check::linearizability::generate::{Shape, generate};
+    use crate::checker::check::ByKey;
+    use crate::checker::generate::{Shape, generate};
     let mut seen = [0; 2];
     for seed in 0..600u64 {
         let (values, appends) =

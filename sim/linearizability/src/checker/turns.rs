@@ -11,8 +11,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::check::linearizability::machine::{Machine, Numbered};
-use crate::check::linearizability::partition::{OPEN, Partition, Step, Turns};
+use crate::checker::machine::{Machine, Numbered};
+use crate::checker::partition::{OPEN, Partition, Step, Turns};
 use crate::history::recorded::History;
 use crate::history::spec::Effect;
 
@@ -147,12 +147,12 @@ mod tests {
     use proptest::test_runner::{Config, TestRunner};
 
     use super::*;
-    use crate::check::linearizability::answer::explain;
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::check::{Verdict, check};
-    use crate::check::linearizability::models::check_model;
-    use crate::check::linearizability::small::{Drawn, Shape, drawn, small};
-    use crate::check::linearizability::tests::recorded;
+    use crate::checker::answer::explain;
+    use crate::checker::budget::Budget;
+    use crate::checker::check::{Verdict, check};
+    use crate::checker::models::check_model;
+    use crate::checker::small::{Drawn, Shape, drawn, small};
+    use crate::checker::tests::recorded;
     use crate::history::input::{Format, Model, read};
     use crate::history::recorded::{NEVER, What};
     use crate::history::values::{ABSENT, Val};

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::check::linearizability::contradiction::Contradiction;
+use crate::checker::contradiction::Contradiction;
 use crate::history::recorded::{History, Outcome, Recorded};
 use crate::history::values::Val;
 
@@ -106,10 +106,10 @@ pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Opt
 
 #[cfg(test)]
 mod tests {
-    use crate::check::linearizability::answer::text;
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::check::Verdict;
-    use crate::check::linearizability::models::check_model;
+    use crate::checker::answer::text;
+    use crate::checker::budget::Budget;
+    use crate::checker::check::Verdict;
+    use crate::checker::models::check_model;
     use crate::history::input::{Format, Model, read};
 
     /// No search gets anywhere.

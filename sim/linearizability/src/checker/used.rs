@@ -1,7 +1,7 @@
 //! Sets of unknown operations that took effect. Few configurations use any and many use the same,
 //! so each set is kept once and known by a number.
 
-use crate::check::linearizability::room::room;
+use crate::checker::room::room;
 use crate::history::table::{Table, mix};
 
 /// The sets that the configurations of a search refer to. Number zero is the empty one.

@@ -5,8 +5,8 @@
 //! called only after it had returned. That takes linear time; the log's own order takes a sort as
 //! well. A failure says nothing about the history, only about the order.
 
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Places, Step};
+use crate::checker::machine::Machine;
+use crate::checker::partition::{OPEN, Places, Step};
 
 /// Why an order is no witness.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -107,9 +107,9 @@ pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::Refuted;
-    use crate::check::linearizability::budget::Budget;
-    use crate::check::linearizability::check::{Verdict, check};
-    use crate::check::linearizability::generate::{Shape, generate};
+    use crate::checker::budget::Budget;
+    use crate::checker::check::{Verdict, check};
+    use crate::checker::generate::{Shape, generate};
     use crate::history::input::{Format, Model, read};
     use crate::history::recorded::Asked;
 

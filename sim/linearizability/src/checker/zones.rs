@@ -17,9 +17,9 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::check::linearizability::chains::Chains;
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::partition::{OPEN, Partition};
+use crate::checker::chains::Chains;
+use crate::checker::contradiction::Contradiction;
+use crate::checker::partition::{OPEN, Partition};
 use crate::history::recorded::What;
 use crate::history::values::{ABSENT, Val};
 

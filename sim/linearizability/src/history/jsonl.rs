@@ -126,7 +126,7 @@ fn value(history: &History, name: &str, value: Val, out: &mut impl Write) -> io:
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::generate::{Shape, generate};
+    use crate::checker::generate::{Shape, generate};
     use crate::history::input::{Format, Model, read};
 
     #[test]
@@ -146,7 +146,7 @@ mod tests {
             write(&history, &mut text).expect("memory takes everything");
             let back = read(&text[..], Format::Auto, Model::KeyValue).expect("a history");
             let shown = |history: &History| -> Vec<String> {
-                let json = crate::check::linearizability::answer::json::operation;
+                let json = crate::checker::answer::json::operation;
                 let mut stripped = history.clone();
                 stripped
                     .operations

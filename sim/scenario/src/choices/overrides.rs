@@ -3,8 +3,8 @@
 
 use std::fmt;
 
-use crate::ids::{Endpoint, Node};
-use crate::time::Span;
+use synod_adapter::ids::{Endpoint, Node};
+use synod_adapter::time::Span;
 
 /// One decision that goes as it is told.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -180,7 +180,7 @@ impl fmt::Display for Nth {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::Client;
+    use synod_adapter::ids::Client;
 
     #[test]
     fn overrides_are_named_as_a_person_would() {

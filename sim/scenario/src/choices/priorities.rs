@@ -20,7 +20,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::time::Span;
+use synod_adapter::time::Span;
 
 use super::{Choices, Label, Seeded, Topic, WHOLE};
 

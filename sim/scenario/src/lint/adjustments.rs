@@ -3,12 +3,12 @@
 
 use toml::Spanned;
 
-use crate::scenario::constants::SEGMENT_UNIT;
-use crate::scenario::form::{FileForm, Maybe};
-use crate::scenario::problem::Problem;
-use crate::scenario::units::{Size, Time, Unit, show};
-use crate::scenario::value::Ranged;
-use crate::scenario::workload::VALUE_MAX;
+use crate::constants::SEGMENT_UNIT;
+use crate::form::{FileForm, Maybe};
+use crate::problem::Problem;
+use crate::units::{Size, Time, Unit, show};
+use crate::value::Ranged;
+use crate::workload::VALUE_MAX;
 
 /// The most bytes that a write needs besides its value: key, request number and batch framing.
 const WRITE_OVERHEAD_BYTES: i64 = 256;

@@ -4,16 +4,16 @@ use std::ops::Range;
 
 use toml::Spanned;
 
-use crate::scenario::fault::{Boundary, Cut, DiskWork};
-use crate::scenario::fault_form::{Parted, PartitionForm, WhenForm};
-use crate::scenario::form::{FileForm, Maybe};
-use crate::scenario::model::is_unlimited;
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::select::{Member, Select};
-use crate::scenario::units::{Count, Time, Unit};
-use crate::scenario::value::{Choice, Ranged, name};
-use crate::scenario::verbs::FaultForm;
-use crate::scenario::workload;
+use crate::fault::{Boundary, Cut, DiskWork};
+use crate::fault_form::{Parted, PartitionForm, WhenForm};
+use crate::form::{FileForm, Maybe};
+use crate::model::is_unlimited;
+use crate::problem::{Problem, Source};
+use crate::select::{Member, Select};
+use crate::units::{Count, Time, Unit};
+use crate::value::{Choice, Ranged, name};
+use crate::verbs::FaultForm;
+use crate::workload;
 
 /// A fault of a step or of the nemesis, with its place in the source.
 pub(super) struct WrittenFault<'a> {

@@ -9,10 +9,10 @@ mod script;
 
 use toml::Spanned;
 
-use crate::scenario::constants::EVENTS;
-use crate::scenario::form::FileForm;
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::workload;
+use crate::constants::EVENTS;
+use crate::form::FileForm;
+use crate::problem::{Problem, Source};
+use crate::workload;
 
 /// The fewest events of one client operation: its request and its reply.
 const EVENTS_PER_OPERATION: i64 = 2;
@@ -99,6 +99,3 @@ fn nemesis_without_faults(file: &FileForm) -> Option<Problem> {
         )
     })
 }
-
-#[cfg(test)]
-mod tests;

@@ -3,10 +3,10 @@
 use toml::Spanned;
 
 use super::faults::written;
-use crate::scenario::form::FileForm;
-use crate::scenario::problem::{Problem, Source};
-use crate::scenario::units::{Time, show};
-use crate::scenario::verbs::{FaultForm, StepForm};
+use crate::form::FileForm;
+use crate::problem::{Problem, Source};
+use crate::units::{Time, show};
+use crate::verbs::{FaultForm, StepForm};
 
 pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem>) {
     times(file, warnings);

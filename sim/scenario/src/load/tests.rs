@@ -10,10 +10,10 @@ mod own;
 mod selectors;
 mod values;
 
+use crate::test_names::names;
 use proptest::prelude::*;
 
 use super::*;
-use crate::glossary::names;
 use crate::plan::draw::draw;
 
 const HEAD: &str = "format = 1\ntitle = \"t\"\nwhy = \"w\"\n";
@@ -656,12 +656,12 @@ proptest! {
     /// Damaged files of the library are an error or a scenario that can be drawn.
     #[test]
     fn no_damaged_file_panics(
-        file in 0..crate::scenario::embedded::FILES.len(),
+        file in 0..crate::embedded::files().len(),
         at in 0..4_000usize,
         length in 0..12usize,
         with in "[-a-z0-9\"{}\\[\\]=.,%\n ]{0,6}",
     ) {
-        let (name, text) = crate::scenario::embedded::FILES[file];
+        let (name, text) = crate::embedded::files()[file];
         let at = at % text.len();
         let end = (at + length).min(text.len());
         if let (Some(before), Some(after)) = (text.get(..at), text.get(end..)) {

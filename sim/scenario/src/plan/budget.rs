@@ -5,12 +5,13 @@
 //!
 //! Everything else that a nemesis does is over when the core is healed and costs no budget.
 
-use crate::ids::Node;
+use synod_adapter::ids::Node;
+
+use crate::fault::DamageBudget;
+use crate::form::Core;
+use crate::model::Scenario;
 use crate::plan::dice::{Dice, Place};
-use crate::scenario::fault::DamageBudget;
-use crate::scenario::form::Core;
-use crate::scenario::model::Scenario;
-use crate::scenario::select::Select;
+use crate::select::Select;
 
 /// What may be damaged, and what is healed.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -103,8 +104,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::glossary::names;
-    use crate::scenario::load::parse;
+    use crate::load::parse;
+    use crate::test_names::names;
 
     fn scenario(replicas: &str, core: &str, rot: &str) -> Scenario {
         let text = format!(

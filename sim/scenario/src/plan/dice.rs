@@ -1,11 +1,12 @@
 //! The draws of a plan. Each place of a scenario has a stream of its own, so that a change in one
 //! part of a scenario does not reshuffle the others.
 
+use synod_adapter::time::Span;
+
 use crate::choices::{Choices, Label, Seeded, Topic};
 use crate::plan::Distribution;
-use crate::scenario::units::Unit;
-use crate::scenario::value::{Bounds, Choice, Ranged, Shape};
-use crate::time::Span;
+use crate::units::Unit;
+use crate::value::{Bounds, Choice, Ranged, Shape};
 
 /// A place that draws. The numbers are part of what a seed means: never renumber them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -283,7 +284,7 @@ fn grain(low: i64, high: i64) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::units::{Offset, Time};
+    use crate::units::{Offset, Time};
 
     #[test]
     fn values_are_round_and_stay_in_their_range() {

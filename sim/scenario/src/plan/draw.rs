@@ -1,28 +1,29 @@
 //! From a scenario and a seed to a plan: every range and pick is decided here, and every value that
 //! a scenario leaves out gets its default here.
 
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::settings::Knobs;
+use synod_adapter::time::{Instant, Span};
+use synod_linearizability::history::operation::Text;
 use toml::Spanned;
 
+use crate::asking::Ending;
+use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
 use crate::choices::CERTAIN;
-use crate::history::operation::Text;
-use crate::ids::{FaultNumber, Node};
+use crate::fault::Outside;
+use crate::form::{Maybe, MixForm, WorkloadForm};
+use crate::model::{Condition, Expect, Scenario, Verb as Asked, When as Moment};
 use crate::plan::budget::Budget;
 use crate::plan::dice::{Dice, Die, Place};
 use crate::plan::entries::{self, EntryDraw};
 use crate::plan::faults::Targets;
 use crate::plan::{
-    Checks, Clock, Cluster, Disk, Distribution, End, Expectation, Expected, Heal, Healing, Knobs,
-    Mix, Network, Plan, Step, Timed, Verb, When, Workload, timeline,
+    Checks, Clock, Cluster, Disk, Distribution, End, Expectation, Expected, Heal, Healing, Mix,
+    Network, Plan, Step, Timed, Verb, When, Workload, timeline,
 };
-use crate::scenario::asking::Ending;
-use crate::scenario::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
-use crate::scenario::fault::Outside;
-use crate::scenario::form::{Maybe, MixForm, WorkloadForm};
-use crate::scenario::model::{Condition, Expect, Scenario, Verb as Asked, When as Moment};
-use crate::scenario::units::{Count, Size, Unit};
-use crate::scenario::value::{Choice, PerReplica, Ranged, Shape};
-use crate::scenario::verbs::HealWhat;
-use crate::time::{Instant, Span};
+use crate::units::{Count, Size, Unit};
+use crate::value::{Choice, PerReplica, Ranged, Shape};
+use crate::verbs::HealWhat;
 
 /// The plan that this seed draws from a scenario. The same scenario and seed give the same plan, on
 /// every machine.
@@ -32,7 +33,7 @@ pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
 }
 
 /// The entries of the scenario file that the faults of this seed's plan are drawn from.
-pub(crate) fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
+pub fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
     entries::draws(scenario, &draw_with_nemesis_entries(scenario, seed).1)
 }
 

@@ -1,9 +1,9 @@
 //! Maps the faults of a plan to the `[[step]]` or `[[nemesis.fault]]` that each was drawn from.
 
+use synod_adapter::ids::FaultNumber;
 use synod_reports::FaultEntry;
 
-use crate::ids::FaultNumber;
-use crate::scenario::model::{Scenario, Verb};
+use crate::model::{Scenario, Verb};
 
 /// One draw of a fault entry. The plan lacks `number` if the draw came to nothing, for example
 /// because the partition shape does not fit the cluster.

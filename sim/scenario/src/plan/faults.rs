@@ -1,19 +1,21 @@
 //! From a fault of a scenario to a fault of a plan: ranges drawn, replicas and clients named, shapes
 //! made sides or put in an order. Roles stay roles, for the world to resolve when the fault comes.
 
-use crate::ids::{Client, Node};
-use crate::plan::dice::Die;
-use crate::scenario::aim_form::AimForm;
-use crate::scenario::fault::{
+use synod_adapter::ids::REPLICAS_MAX;
+use synod_adapter::ids::{Client, Node};
+
+use crate::aim_form::AimForm;
+use crate::fault::{
     Aim, Boundary, Cut, DiskWork, Fault, LinkFault, MessageFault, Moment, Partition, Side, Spots,
     Who,
 };
-use crate::scenario::fault_form::{BitRotForm, Parted, PartitionForm, Share, WhenForm};
-use crate::scenario::kinds::Kinds;
-use crate::scenario::select::{Member, REPLICAS_MAX, Select};
-use crate::scenario::units::Count;
-use crate::scenario::value::{Choice, Ranged};
-use crate::scenario::verbs::FaultForm;
+use crate::fault_form::{BitRotForm, Parted, PartitionForm, Share, WhenForm};
+use crate::kinds::Kinds;
+use crate::plan::dice::Die;
+use crate::select::{Member, Select};
+use crate::units::Count;
+use crate::value::{Choice, Ranged};
+use crate::verbs::FaultForm;
 
 /// Among whom faults are drawn.
 pub struct Targets<'a> {

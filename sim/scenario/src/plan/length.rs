@@ -6,9 +6,8 @@
 
 use std::time::Duration;
 
-use crate::scenario::check::EVENTS;
-
 use super::End;
+use crate::check::EVENTS;
 
 /// The length of a run with this end, at least 1: its events grow with it.
 #[must_use]
@@ -32,7 +31,7 @@ pub fn time(usual: Duration, length: u32) -> Duration {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Instant;
+    use synod_adapter::time::Instant;
 
     #[test]
     fn a_longer_run_has_more_memory_and_time() {

@@ -15,19 +15,21 @@ pub mod length;
 pub mod pin;
 mod pin_steps;
 mod pin_text;
+#[doc(hidden)]
+pub mod samples;
 #[cfg(test)]
 mod tests;
 pub mod timeline;
 
-use std::collections::BTreeMap;
+use synod_adapter::ids::{Client, FaultNumber, Node};
+use synod_adapter::settings::Knobs;
+use synod_adapter::time::{Instant, Span};
+use synod_linearizability::history::operation::Call;
 
 use crate::choices::overrides::Override;
 use crate::choices::strike::Strike;
 use crate::choices::{Branch, Strategy};
-use crate::history::operation::Call;
-use crate::ids::{Client, FaultNumber, Node};
-use crate::scenario::fault::{DamageBudget, Fault, Moment, Outside, Who};
-use crate::time::{Instant, Span};
+use crate::fault::{DamageBudget, Fault, Moment, Outside, Who};
 
 pub use entries::EntryDraw;
 
@@ -132,71 +134,6 @@ pub struct Cluster {
     pub replicas: u8,
     /// The engine's settings.
     pub knobs: Knobs,
-}
-
-/// Engine settings that scenarios vary; an engine that lacks one ignores it.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Knobs {
-    /// Undecided slots in flight.
-    pub window: u32,
-    /// Commands in a batch.
-    pub batch: u32,
-    /// How long a batch waits for company.
-    pub batch_delay: Span,
-    /// Commands that wait for a place in the window.
-    pub queue: u32,
-    /// Records that wait for the disk before no more are taken in.
-    pub backlog: u32,
-    /// Bytes of a log segment.
-    pub segment: u32,
-    /// So it is for a replica that has run before: its configuration has changed. 0: it has not.
-    pub segment_after_restart: u32,
-    /// Bytes of values in one message.
-    pub message: u32,
-    /// Sessions kept.
-    pub sessions: u32,
-    /// Slots between two snapshots; 0: none is taken for their sake.
-    pub snapshot: u32,
-    /// Bytes of applied values between two snapshots; 0: none is taken for their sake.
-    pub snapshot_bytes: u32,
-    /// Between two pieces of its files that it reads only to see whether they are intact; 0: it reads
-    /// none.
-    pub scrub: Span,
-    /// What its disk writes as one, in bytes: 512 to 4,096, a power of two. A power loss that catches it
-    /// at that may take what else is in the block.
-    pub block: u32,
-    /// Shortest and longest election timeout.
-    pub election_timeout: (Span, Span),
-    /// Between heartbeats.
-    pub heartbeat: Span,
-    /// Before an unanswered message is sent again.
-    pub retransmit: Span,
-    /// What `[subject]` says: settings that one engine alone has, by name.
-    pub own: BTreeMap<String, String>,
-}
-
-impl Default for Knobs {
-    fn default() -> Self {
-        Self {
-            window: 16,
-            batch: 16,
-            batch_delay: Span(0),
-            queue: 256,
-            backlog: 4096,
-            segment: 1 << 14,
-            segment_after_restart: 0,
-            message: 1 << 14,
-            sessions: 64,
-            snapshot: 64,
-            snapshot_bytes: 0,
-            scrub: Span(0),
-            block: 512,
-            election_timeout: (Span::from_millis(150), Span::from_millis(300)),
-            heartbeat: Span::from_millis(25),
-            retransmit: Span::from_millis(60),
-            own: BTreeMap::new(),
-        }
-    }
 }
 
 /// A distribution of times.
@@ -425,7 +362,7 @@ pub enum Expected {
     /// It took effect.
     Ok,
     /// It took effect and a get returned this.
-    Value(Option<crate::history::operation::Text>),
+    Value(Option<synod_linearizability::history::operation::Text>),
     /// No answer within the client's patience.
     Timeout,
     /// A definite refusal.
@@ -444,9 +381,9 @@ pub enum Expectation {
     /// A fresh read of the key gives this value.
     Value {
         /// The key.
-        key: crate::history::operation::Text,
+        key: synod_linearizability::history::operation::Text,
         /// The value; none: absent.
-        is: Option<crate::history::operation::Text>,
+        is: Option<synod_linearizability::history::operation::Text>,
     },
     /// These replicas have applied the same log, up to the highest chosen slot.
     CaughtUp(Who),
@@ -555,7 +492,7 @@ impl Plan {
 
     /// Takes these into the core. They may be victims, so damage must be of kinds that
     /// show, as where there is no budget.
-    pub(crate) fn heal_too(&mut self, more: Vec<Node>) {
+    pub fn heal_too(&mut self, more: Vec<Node>) {
         if !more.is_empty() {
             self.heal.core.extend(more);
             self.heal.core.sort_unstable();

@@ -3,16 +3,18 @@
 
 use std::fmt::{Display, Write};
 
+use synod_adapter::settings::Knobs;
+
 use crate::choices::Branch;
 use crate::choices::Strategy;
 use crate::choices::overrides::{MessageName, OperationName, Override, Passage, Treatment};
 use crate::choices::strike::Strike;
+use crate::fault::{DamageBudget, Outside};
+use crate::form::Repro;
 use crate::plan::pin_steps::{script_step, verb};
 use crate::plan::pin_text::{distribution, join, nodes, quoted, shown, span, time, unit, word};
-use crate::plan::{Knobs, Plan, Timed};
-use crate::scenario::fault::{DamageBudget, Outside};
-use crate::scenario::form::Repro;
-use crate::scenario::units::{Drift, Offset, Rate, Size};
+use crate::plan::{Plan, Timed};
+use crate::units::{Drift, Offset, Rate, Size};
 
 /// Writes the plan down.
 #[must_use]

@@ -2,15 +2,14 @@
 
 use std::fmt::Write;
 
-use crate::history::operation::{Action, Call};
+use synod_linearizability::history::operation::{Action, Call};
+
+use crate::asking::Slots;
+use crate::fault::{Aim, Boundary, Fault, LinkFault, MessageFault, Moment, Partition, Side, Who};
+use crate::kinds::ANY;
 use crate::plan::pin_text::{join, nodes, quoted, span, text, time, unit, word};
 use crate::plan::{Expectation, Expected, Healing, Step, Verb, When};
-use crate::scenario::asking::Slots;
-use crate::scenario::fault::{
-    Aim, Boundary, Fault, LinkFault, MessageFault, Moment, Partition, Side, Who,
-};
-use crate::scenario::kinds::ANY;
-use crate::scenario::units::{Drift, Offset, Rate};
+use crate::units::{Drift, Offset, Rate};
 
 pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
     writeln!(out, "\n[[step]]")?;

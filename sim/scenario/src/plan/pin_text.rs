@@ -1,11 +1,12 @@
 //! Values of a plan as a scenario file writes them.
 
-use crate::history::operation::Text;
-use crate::ids::Node;
+use synod_adapter::ids::Node;
+use synod_adapter::time::{Instant, Span};
+use synod_linearizability::history::operation::Text;
+
 use crate::plan::Distribution;
-use crate::scenario::units::{Time, Unit, show};
-use crate::scenario::value::{Word, name};
-use crate::time::{Instant, Span};
+use crate::units::{Time, Unit, show};
+use crate::value::{Word, name};
 
 pub(super) fn nodes(list: &[Node]) -> String {
     format!("[{}]", join(list.iter().map(|node| format!("\"{node}\""))))

@@ -2,7 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use crate::plan::samples;
+use crate::test_names::names;
 use proptest::prelude::*;
+use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
+use synod_adapter::time::{Instant, Span};
 use synod_port::files::FileName;
 use toml::Spanned;
 
@@ -12,23 +16,19 @@ use crate::choices::overrides::{
     MessageName, Operation, OperationName, Override, Passage, Treatment,
 };
 use crate::choices::strike::{Blow, Strike};
-use crate::glossary::names;
-use crate::ids::{Client, Endpoint, FaultNumber, Node};
+use crate::embedded;
+use crate::fault::{DamageBudget, Fault, Who};
+use crate::form::Repro;
+use crate::library::Library;
+use crate::load::parse;
+use crate::mix::Mix;
+use crate::model::Scenario;
 use crate::plan::draw::draw;
 use crate::plan::pin::{fingerprint, to_toml};
 use crate::plan::{Distribution, Heal, Plan};
-use crate::scenario::embedded::FILES;
-use crate::scenario::fault::{DamageBudget, Fault, Who};
-use crate::scenario::form::Repro;
-use crate::scenario::library::Library;
-use crate::scenario::load::parse;
-use crate::scenario::mix::Mix;
-use crate::scenario::model::Scenario;
-use crate::time::{Instant, Span};
-use crate::world::testing;
 
 fn library() -> Vec<Scenario> {
-    FILES
+    embedded::files()
         .iter()
         .map(|(name, text)| {
             parse(name, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"))
@@ -238,7 +238,7 @@ fn a_cut_at_a_moment_comes_back_too() {
 
 #[test]
 fn an_edit_moves_nothing_else() {
-    let (name, text) = FILES
+    let (name, text) = embedded::files()
         .iter()
         .find(|(name, _)| *name == "safety/weather-5")
         .unwrap();
@@ -323,7 +323,7 @@ fn the_mix_asks_enough_for_long_enough() {
 #[test]
 fn a_run_of_the_library_can_be_a_hundred_times_as_long() {
     let sets = ["longer=100".to_owned()];
-    for (name, text) in FILES {
+    for (name, text) in embedded::files() {
         let usual = parse(name, text, &[], &names()).expect("it can be read");
         if usual.repro.is_some() {
             continue;
@@ -342,7 +342,7 @@ fn a_run_of_the_library_can_be_a_hundred_times_as_long() {
 fn a_longer_run_has_more_of_everything_at_the_same_pace() {
     let sets = ["longer=10".to_owned()];
     let mut faults = [0; 2];
-    for (name, text) in FILES {
+    for (name, text) in embedded::files() {
         let read = |sets: &[String]| parse(name, text, sets, &names());
         let Ok(longer) = read(&sets) else {
             assert!(read(&[]).expect("it can be read").repro.is_some(), "{name}");
@@ -453,7 +453,7 @@ fn a_swarm_leaves_out_half_of_the_kinds_that_a_fault_picks_among() {
 #[test]
 fn slow_disks_and_narrow_links_have_longer_for_the_first_answer() {
     let usual = |change: fn(&mut Plan)| {
-        let mut plan = testing::plan(3);
+        let mut plan = samples::plan(3);
         change(&mut plan);
         let knobs = &plan.cluster.knobs;
         Heal::usual_first_answer(knobs, &plan.network, &plan.disk, &plan.workload).0

@@ -4,13 +4,14 @@
 //! The times come from one stream, and each fault from a stream of its own place: a change of one
 //! fault's kind does not move the others. A fault is numbered by its place, above those of the script.
 
-use crate::ids::FaultNumber;
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::time::{Instant, Span};
+
+use crate::kinds::Kinds;
+use crate::model::{Nemesis, NemesisFault};
 use crate::plan::Timed;
 use crate::plan::dice::{Dice, Place};
 use crate::plan::faults::Targets;
-use crate::scenario::kinds::Kinds;
-use crate::scenario::model::{Nemesis, NemesisFault};
-use crate::time::{Instant, Span};
 
 /// Draws the faults up to the heal, numbered from `above`. What the budget does not allow is left
 /// out; its time passes.

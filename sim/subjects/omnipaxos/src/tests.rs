@@ -6,7 +6,7 @@ use omnipaxos::messages::sequence_paxos::PaxosMsg;
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use synod_sim::prelude::*;
-use synod_sim::sweep::settings::{Judges, Settings};
+use synod_sim::testing::{Judges, Settings};
 use synod_sim::testing::{Tested, passes};
 
 use crate::disk::Shared;

@@ -10,7 +10,7 @@ use futures::executor::LocalPool;
 use openraft::{AsyncRuntime, Config, Raft, Snapshot, SnapshotPolicy};
 use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
-use synod_sim::subject::kit::host::Outcome;
+use synod_sim::adapter::kit::host::Outcome;
 
 use crate::network::{Answer, IDS, Message, Network, Question};
 use crate::runtime::{Simulated, World};

@@ -11,7 +11,7 @@ synod_sim::main!(&Served::<log::Log>::SUBJECT);
 
 #[cfg(test)]
 mod tests {
-    use synod_sim::sweep::settings::Settings;
+    use synod_sim::testing::Settings;
     use synod_sim::testing::{Tested, passes};
 
     use crate::log::Log;

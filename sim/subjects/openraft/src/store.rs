@@ -15,7 +15,7 @@ use openraft::{
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use synod_sim::prelude::*;
-use synod_sim::subject::kit::host::Outcome;
+use synod_sim::adapter::kit::host::Outcome;
 use tokio::sync::oneshot;
 
 use crate::runtime::Simulated;

@@ -12,7 +12,7 @@ synod_sim::main!(&Served::<log::Raft>::SUBJECT);
 mod tests {
     use std::ops::Range;
 
-    use synod_sim::sweep::settings::Settings;
+    use synod_sim::testing::Settings;
     use synod_sim::testing::{Tested, passes};
 
     use crate::bugs::*;

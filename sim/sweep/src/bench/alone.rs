@@ -4,27 +4,28 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
+use synod_adapter::catalog;
+use synod_adapter::catalog::default_subject;
+use synod_adapter::process::{CLUSTER, ProbeLevel, Setup, Subject};
+use synod_adapter::settings::Knobs;
+use synod_adapter::time::{self, Span};
+use synod_check::checkers::jury::Jury;
+use synod_check::checkers::suite::Checks;
+use synod_check::trace::observer::Observer;
+use synod_check::trace::recorder::Recorder;
+use synod_check::trace::tale::Teller;
+use synod_check::verdict::court::Court;
+use synod_core::run::{RunSpec, run};
+use synod_core::world::pinging;
+use synod_core::world::world::World;
 use synod_reports::figure::Figure;
 use synod_reports::record::Verdict;
+use synod_scenario::choices::Seeded;
+use synod_scenario::model::Scenario;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
 
-use crate::check::jury::Jury;
-use crate::check::suite::Checks;
-use crate::choices::Seeded;
-use crate::plan::draw::draw;
-use crate::plan::{Clock, Cluster, Disk, Distribution, Knobs, Network, Plan};
-use crate::run::{RunSpec, run};
-use crate::scenario::model::Scenario;
-use crate::subject::catalog;
-use crate::subject::catalog::default_subject;
-use crate::subject::process::{CLUSTER, ProbeLevel, Setup, Subject};
-use crate::sweep::cost::cpu_of_this;
-use crate::time::{self, Span};
-use crate::trace::observer::Observer;
-use crate::trace::recorder::Recorder;
-use crate::trace::tale::Teller;
-use crate::verdict::court::Court;
-use crate::world::pinging;
-use crate::world::world::World;
+use crate::cost::cpu_of_this;
 
 /// How much is measured at a time.
 #[derive(Clone, Debug)]
@@ -280,10 +281,10 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::library::Library;
+    use synod_scenario::library::Library;
 
     fn weather() -> Scenario {
-        Library::open(None, &crate::glossary::names())
+        Library::open(None, &synod_core::glossary::names())
             .expect("it is built in")
             .get("safety/weather-5")
             .expect("it is there")

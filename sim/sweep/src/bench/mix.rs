@@ -5,13 +5,13 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use synod_core::world::tally::{Effect, Milestone};
 use synod_reports::figure::Figure;
 use synod_reports::record::RunRecord;
 
-use crate::sweep::cost::cpu_of_all;
-use crate::sweep::pool::{Broken, Place, Pool};
-use crate::sweep::settings::{Item, Keep, Settings, Target};
-use crate::world::tally::{Effect, Milestone};
+use crate::cost::cpu_of_all;
+use crate::pool::{Broken, Place, Pool};
+use crate::settings::{Item, Keep, Settings, Target};
 
 /// What a run must have seen to count as a seed: so many operations, and a fault that took effect.
 const OPERATIONS: u64 = 300;
@@ -209,7 +209,7 @@ const fn float(count: u64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sweep::fake::{Behaviour, Fake};
+    use crate::fake::{Behaviour, Fake};
 
     #[test]
     fn every_figure_has_its_measurements() {

@@ -7,9 +7,9 @@
 
 use serde::Serialize;
 use synod_reports::record::Verdict;
+use synod_scenario::choices::Branch;
+use synod_scenario::plan::Plan;
 
-use crate::choices::Branch;
-use crate::plan::Plan;
 use crate::shrink::case::Case;
 
 /// Futures from each moment.
@@ -64,7 +64,7 @@ pub fn first_moment(plan: &Plan) -> u64 {
 
 /// Moments of the run, in order, closer to each other where the share leaps; the first is the
 /// beginning, the last is before the event that fails. Less of them when the budget is spent. `steps`
-/// are those of the run, see [`RunOutcome::steps`](crate::run::RunOutcome::steps).
+/// are those of the run, see [`RunOutcome::steps`](synod_core::run::RunOutcome::steps).
 pub fn bake_in(case: &mut Case<'_>, plan: &Plan, steps: &[(u64, u64)]) -> Vec<Moment> {
     let first = first_moment(plan);
     let mut moments = Vec::new();

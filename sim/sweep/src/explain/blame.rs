@@ -2,16 +2,15 @@
 //! that answers twice in two ways. What is said comes from runs near to the failing one.
 
 use serde::Serialize;
+use synod_adapter::process::ProbeLevel;
+use synod_check::checkers::jury::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
+use synod_check::checkers::suite::Checks;
+use synod_check::verdict::DETERMINISM;
+use synod_check::verdict::HARNESS;
+use synod_core::run::{RunSpec, is_client_visible, run};
 use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::count;
-
-use crate::check::jury::{LAST_QUORUM_AUDIT, RECOVERY_TIME};
-use crate::check::suite::Checks;
-use crate::plan::Plan;
-use crate::run::{RunSpec, is_client_visible, run};
-use crate::subject::process::ProbeLevel;
-use crate::sweep::endings::HARNESS;
-use crate::verdict::DETERMINISM;
+use synod_scenario::plan::Plan;
 
 /// A bound on time is taken to be too tight when the run passes with so many times as much.
 const PATIENCE: u64 = 10;
@@ -180,13 +179,13 @@ fn of_subject(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::Distribution;
-    use crate::time::Span;
-    use crate::world::testing;
+    use synod_adapter::time::Span;
+    use synod_scenario::plan::Distribution;
+    use synod_scenario::plan::samples;
 
     #[test]
     fn who_waits_for_less_than_an_answer_takes_waits_in_vain() {
-        let mut plan = testing::plan(3);
+        let mut plan = samples::plan(3);
         assert!(!nobody_is_heard_in_time(&plan));
         plan.network.latency = Distribution::Constant(Span::from_secs(1));
         assert!(nobody_is_heard_in_time(&plan));

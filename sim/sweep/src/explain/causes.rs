@@ -2,11 +2,11 @@
 //! first of the run as it was, then of many of its futures.
 
 use serde::Serialize;
+use synod_adapter::ids::Node;
 use synod_reports::record::RunRecord;
+use synod_scenario::plan::Plan;
 
 use crate::explain::bake_in::{FUTURES, branched, first_moment};
-use crate::ids::Node;
-use crate::plan::Plan;
 use crate::shrink::brief::Brief;
 use crate::shrink::case::Case;
 
@@ -153,13 +153,13 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::glossary::names;
-    use crate::plan::draw::draw;
-    use crate::run::{RunSpec, run};
-    use crate::scenario::form::Repro;
-    use crate::scenario::load::parse;
     use crate::shrink::brief::Scribe;
     use crate::shrink::case::{Goal, Spent};
+    use synod_core::glossary::names;
+    use synod_core::run::{RunSpec, run};
+    use synod_scenario::form::Repro;
+    use synod_scenario::load::parse;
+    use synod_scenario::plan::draw::draw;
 
     /// Somebody leads after two seconds, whatever is slow then; and nobody halts.
     const LATE: &str = r#"

@@ -2,13 +2,13 @@
 //! differ.
 
 use serde::Serialize;
+use synod_check::trace::tale::Line;
+use synod_core::run::{Recording, RunSpec, run};
 use synod_reports::record::Verdict;
+use synod_scenario::plan::Plan;
 
 use crate::explain::bake_in::{Moment, branched};
 use crate::explain::causes::Cause;
-use crate::plan::Plan;
-use crate::run::{Recording, RunSpec, run};
-use crate::trace::tale::Line;
 
 /// So many lines of each run are shown from where they part.
 const LINES: usize = 4;
@@ -91,9 +91,9 @@ impl Parting {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Instant;
-    use crate::trace::about::{About, NOTE};
-    use crate::trace::tale::Depth;
+    use synod_adapter::time::Instant;
+    use synod_check::trace::about::{About, NOTE};
+    use synod_check::trace::tale::Depth;
 
     fn line(number: u64, kind: &str, text: &str) -> Line {
         Line {

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::trace::event::BallotPair;
-use crate::trace::tale::{Depth, Line};
+use synod_adapter::fact::BallotPair;
+use synod_check::trace::tale::{Depth, Line};
 
 /// The last slots of the log that operations on this key had their places in, in order; so many at
 /// most.
@@ -46,8 +46,8 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Instant;
-    use crate::trace::about::About;
+    use synod_adapter::time::Instant;
+    use synod_check::trace::about::About;
 
     fn line(number: u64, depth: Depth, slot: Option<u64>, ballot: Option<BallotPair>) -> Line {
         Line {

@@ -1,10 +1,10 @@
 //! Tests of creating and resuming a result folder.
 
 use super::*;
-use crate::sweep::fake::{info, read_results};
-use crate::sweep::lost;
-use crate::sweep::results::results;
-use crate::sweep::seeds::Seeds;
+use crate::fake::{info, read_results};
+use crate::lost;
+use crate::results::results;
+use crate::seeds::Seeds;
 
 #[cfg(unix)]
 #[test]
@@ -14,7 +14,7 @@ fn a_folder_holds_the_lines_of_its_own_sweep_alone() {
     let [old, new] =
         ["old", "new"].map(|name| info(&[name], Seeds { start: 0, end: 9 }, None, None));
     let mut first = Folder::create(path, &old).expect("writes");
-    let line = lost::line("old", 0, lost::CRASH, String::new());
+    let line = lost::line("old", 0, synod_check::verdict::CRASH, String::new());
     first
         .add(&line)
         .and_then(|()| first.flush())
@@ -91,7 +91,7 @@ fn a_resumed_sweep_may_end_suddenly_at_any_moment() {
     let place = tempfile::tempdir().expect("a folder");
     let path = place.path();
     let all: Vec<ResultLine> = (0..6)
-        .map(|seed| lost::line("a", seed, lost::CRASH, String::new()))
+        .map(|seed| lost::line("a", seed, synod_check::verdict::CRASH, String::new()))
         .collect();
     let text = |lines: &[ResultLine]| -> String {
         lines.iter().map(|line| line.to_json() + "\n").collect()

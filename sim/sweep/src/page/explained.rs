@@ -1,10 +1,9 @@
 //! Operations and explanations as a page shows them.
 
+use synod_linearizability::checker::answer::{self, text};
+use synod_linearizability::history::recorded::{History, Outcome, Recorded};
+use synod_linearizability::history::values::ABSENT;
 use synod_reports::page::model::{Explanation, Fate};
-
-use crate::check::linearizability::answer::{self, text};
-use crate::history::recorded::{History, Outcome, Recorded};
-use crate::history::values::ABSENT;
 
 /// Of a longest order, the last so many are shown.
 const ORDER_MAX: usize = 2_000;

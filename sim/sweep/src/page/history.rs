@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use synod_linearizability::checker::answer::{self, text};
+use synod_linearizability::history::recorded::{History, NEVER};
 use synod_reports::page::model::{At, Lane, Operation, Page, Sort, Window};
 
-use crate::check::linearizability::answer::{self, text};
-use crate::history::recorded::{History, NEVER};
 use crate::page::explained;
 
 /// A page has so many rows of processes at most.
@@ -140,9 +140,9 @@ const fn at(time: u64) -> At {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::answer::explain;
-    use crate::check::linearizability::budget::Budget;
-    use crate::history::input::{Format, Model, read};
+    use synod_linearizability::checker::answer::explain;
+    use synod_linearizability::checker::budget::Budget;
+    use synod_linearizability::history::input::{Format, Model, read};
     use synod_reports::page::model::Fate;
 
     const STALE: &str = r#"{"process": 1, "type": "invoke", "f": "write", "value": "<b>"}

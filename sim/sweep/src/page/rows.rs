@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::{Endpoint, Node};
+use synod_check::trace::event::Stamp;
+use synod_check::trace::portrait::Portraits;
+use synod_check::trace::shown::Shown;
+use synod_check::trace::spacetime::{Row, What};
 use synod_reports::page::model::{At, Change, Happening, Message};
-
-use crate::ids::{Endpoint, Node};
-use crate::trace::event::{Fact, Stamp};
-use crate::trace::portrait::Portraits;
-use crate::trace::shown::Shown;
-use crate::trace::spacetime::{Row, What};
 
 /// A stamp as a page has it.
 #[must_use]

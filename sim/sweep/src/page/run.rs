@@ -2,24 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_check::trace::event::Stamp;
+use synod_check::trace::portrait::ASPECTS;
+use synod_check::trace::spacetime::{Row, Spacetime, What};
+use synod_linearizability::checker::answer::{Explanation, explain_on, text};
+use synod_linearizability::checker::budget::Budget;
+use synod_linearizability::checker::models::check_model;
+use synod_linearizability::history::input::{Format, Model, read};
+use synod_linearizability::history::recorded::{History, Recorded};
 use synod_reports::page::model::{At, Fate, Lane, Operation, Page, Sort, Window};
 use synod_reports::record::RunRecord;
 use synod_reports::table::{duration, grouped};
 use synod_reports::waits::{Collected, Waits};
 
 use crate::build;
-use crate::check::linearizability::answer::{Explanation, explain_on, text};
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::models::check_model;
-use crate::history::input::{Format, Model, read};
-use crate::history::recorded::{History, Recorded};
-use crate::ids::{Client, Endpoint, Node};
 use crate::page::explained;
 use crate::page::rows::{Rows, at, state};
 use crate::page::spans::spans;
-use crate::trace::event::Stamp;
-use crate::trace::portrait::ASPECTS;
-use crate::trace::spacetime::{Row, Spacetime, What};
 
 /// So many messages and happenings fit on a page.
 pub const ROWS: usize = 24_000;
@@ -330,14 +330,14 @@ fn waits(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::{Recording, RunOutcome, RunSpec, run};
-    use crate::world::testing;
+    use synod_core::run::{Recording, RunOutcome, RunSpec, run};
+    use synod_scenario::plan::samples;
 
     fn storm(seed: u64, bug: Option<&str>) -> RunOutcome {
         run(&RunSpec {
             bug: bug.map(str::to_owned),
             record: Recording::Page,
-            ..RunSpec::new(testing::storm(seed))
+            ..RunSpec::new(samples::storm(seed))
         })
     }
 

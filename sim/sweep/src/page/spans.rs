@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::fact::{BallotPair, Fact};
+use synod_adapter::ids::Node;
+use synod_check::trace::shown::Shown;
+use synod_check::trace::spacetime::{Row, What};
 use synod_reports::page::model::{At, Span, SpanSort};
-
-use crate::ids::Node;
-use crate::trace::event::{BallotPair, Fact};
-use crate::trace::shown::Shown;
-use crate::trace::spacetime::{Row, What};
 
 /// The spans of a run, in the order in which they began. What has no end lasts to the end of the run.
 #[must_use]
@@ -152,8 +151,8 @@ fn fault(detail: &str) -> (String, Vec<u16>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::time::Instant;
-    use crate::trace::event::Stamp;
+    use synod_adapter::time::Instant;
+    use synod_check::trace::event::Stamp;
 
     #[test]
     fn what_begins_ends_or_lasts_to_the_end() {

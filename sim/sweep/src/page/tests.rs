@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
+use synod_check::trace::tale::Line;
+use synod_core::glossary::names;
+use synod_core::run::{Recording, RunOutcome, RunSpec, run};
 use synod_reports::page::model::Page;
 use synod_reports::page::perfetto::perfetto;
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
 
-use crate::glossary::names;
 use crate::page::run::of_run;
-use crate::plan::draw::draw;
-use crate::run::{Recording, RunOutcome, RunSpec, run};
-use crate::scenario::load::parse;
-use crate::trace::tale::Line;
 
 /// Every fault here makes retries or changes bytes. With a constant latency, the log alone tells
 /// which send a delivery belongs to.

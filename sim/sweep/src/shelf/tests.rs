@@ -3,8 +3,8 @@
 use synod_reports::record::Verdict;
 
 use super::*;
-use crate::sweep::job::{Report, execute};
-use crate::sweep::settings::{Item, Keep};
+use crate::job::{Report, execute};
+use crate::settings::{Item, Keep};
 
 #[test]
 fn checks_that_cannot_judge_are_refused() {

@@ -3,7 +3,8 @@
 
 use std::ops::Range;
 
-use crate::scenario::units::{Count, Offset, Rate, Size, Time, Unit, parse, show};
+use synod_scenario::units::{Count, Offset, Rate, Size, Time, Unit, parse, show};
+
 use crate::shrink::brief::Brief;
 
 /// What an amount counts.

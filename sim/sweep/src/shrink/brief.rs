@@ -4,15 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use synod_core::glossary::names;
 use synod_reports::record::RunRecord;
-
-use crate::glossary::names;
-use crate::plan::Plan;
-use crate::plan::draw::draw;
-use crate::plan::pin::{to_toml, to_toml_titled};
-use crate::scenario::form::Repro;
-use crate::scenario::load::parse;
-use crate::scenario::names::{Names, Naming};
+use synod_scenario::form::Repro;
+use synod_scenario::load::parse;
+use synod_scenario::names::{Names, Naming};
+use synod_scenario::plan::Plan;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::{to_toml, to_toml_titled};
 
 /// Reads plans back, and writes them.
 pub struct Scribe {

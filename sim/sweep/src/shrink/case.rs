@@ -9,17 +9,17 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use synod_adapter::catalog;
+use synod_check::checkers::jury::EXPECTATION;
+use synod_check::checkers::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
+use synod_check::panics::caught;
+use synod_core::run::{RunSpec, run};
 use synod_reports::fingerprint::split_site;
 use synod_reports::record::{RunRecord, Verdict};
+use synod_scenario::plan::{Plan, Verb};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::check::jury::EXPECTATION;
-use crate::check::jury::{FENCING_AUDIT, LAST_QUORUM_AUDIT};
-use crate::panics::caught;
-use crate::plan::{Plan, Verb};
-use crate::run::{RunSpec, run};
 use crate::shrink::brief::{Brief, Scribe};
-use crate::subject::catalog;
 
 /// So many candidates are tried before the budget is looked at.
 const CHUNK: usize = 32;

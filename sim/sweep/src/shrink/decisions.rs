@@ -5,9 +5,10 @@
 //! and a decision on what a person would name: it means the same after a change of the engine. Under
 //! `priorities` how late a timer is counts as no decision: a run that hangs on it keeps its weather.
 
-use crate::choices::overrides::{Operation, Override, Passage};
-use crate::plan::{Distribution, Plan};
-use crate::run::decisions;
+use synod_core::run::decisions;
+use synod_scenario::choices::overrides::{Operation, Override, Passage};
+use synod_scenario::plan::{Distribution, Plan};
+
 use crate::shrink::edits;
 use crate::shrink::search::Search;
 

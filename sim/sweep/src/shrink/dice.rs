@@ -4,7 +4,8 @@
 //! What hangs on chance, such as an answer that is just late enough, takes all the faults that made it
 //! so under the seed that was given. It comes about with less under one seed of many.
 
-use crate::plan::Plan;
+use synod_scenario::plan::Plan;
+
 use crate::shrink::edits;
 use crate::shrink::search::Search;
 
@@ -58,14 +59,14 @@ fn under_other_seeds(plan: &Plan) -> Vec<Plan> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::ids::FaultNumber;
-    use crate::scenario::fault::{Fault, Who};
-    use crate::world::testing;
+    use synod_adapter::ids::FaultNumber;
+    use synod_scenario::fault::{Fault, Who};
+    use synod_scenario::plan::samples;
 
     #[test]
     fn under_each_seed_halves_go_then_single_pieces_and_then_numbers_alone() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
-        let mut plan = testing::with(&[pause(100), pause(200), pause(300)]);
+        let mut plan = samples::with(&[pause(100), pause(200), pause(300)]);
         plan.nemesis[2].number = FaultNumber(7);
         let told = |other: &Plan| {
             let faults = other.nemesis.iter();

@@ -5,13 +5,14 @@
 
 use std::ops::Range;
 
-use crate::choices::Strategy;
-use crate::choices::overrides::Override;
-use crate::ids::{Client, Endpoint, Node};
-use crate::plan::{Distribution, Expectation, Plan, Step, Timed, Verb, When};
-use crate::scenario::fault::{Fault, Partition, Who};
+use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_adapter::time::{Instant, Span};
+use synod_scenario::choices::Strategy;
+use synod_scenario::choices::overrides::Override;
+use synod_scenario::fault::{Fault, Partition, Who};
+use synod_scenario::plan::{Distribution, Expectation, Plan, Step, Timed, Verb, When};
+
 use crate::shrink::faults::{fault_mut, whose};
-use crate::time::{Instant, Span};
 
 /// The pieces of a plan that can be taken out one by one: faults, steps, single decisions.
 #[must_use]
@@ -447,7 +448,7 @@ fn among(fault: &mut Fault, some: &Some<'_>) -> bool {
 #[must_use]
 pub fn numbered_by_place(plan: &Plan) -> Plan {
     let mut left = plan.clone();
-    let places = || (1..).map(crate::ids::FaultNumber);
+    let places = || (1..).map(synod_adapter::ids::FaultNumber);
     for (step, place) in left.script.iter_mut().zip(places()) {
         if let Verb::Inject { number, .. } = &mut step.verb {
             *number = place;
@@ -466,8 +467,8 @@ pub fn numbered_by_place(plan: &Plan) -> Plan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::fault::Side;
-    use crate::world::testing;
+    use synod_scenario::fault::Side;
+    use synod_scenario::plan::samples;
 
     fn nodes(numbers: &[u8]) -> Vec<Node> {
         numbers.iter().copied().map(Node).collect()
@@ -476,7 +477,7 @@ mod tests {
     #[test]
     fn a_heal_takes_what_comes_later_with_it() {
         let pause = |at, hold| (at, hold, Fault::Pause(Who::All));
-        let plan = testing::with(&[pause(100, 500), pause(300, 10), pause(400, 10)]);
+        let plan = samples::with(&[pause(100, 500), pause(300, 10), pause(400, 10)]);
         let early = healed_at(&plan, Instant(400_000_000));
         let left: Vec<_> = early
             .nemesis
@@ -491,7 +492,7 @@ mod tests {
     #[test]
     fn faults_wait_for_no_step_and_then_need_no_end() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
-        let plan = testing::with(&[pause(200), pause(100), pause(300)]);
+        let plan = samples::with(&[pause(200), pause(100), pause(300)]);
         let count = |plan: &Plan| (plan.script.len(), plan.nemesis.len());
         let [first, second, _] = &lasting(&plan)[..] else {
             panic!("there are three faults");
@@ -510,7 +511,7 @@ mod tests {
 
         let mut scripted = first.clone();
         scripted.script[0].verb = Verb::Inject {
-            number: crate::ids::FaultNumber(1),
+            number: synod_adapter::ids::FaultNumber(1),
             fault: Fault::Pause(Who::All),
             hold: Some(Span(1)),
         };
@@ -529,10 +530,10 @@ mod tests {
             };
             Fault::Partition(Partition::Groups(sides.map(side).into()))
         };
-        let mut plan = testing::plan(5);
+        let mut plan = samples::plan(5);
         plan.heal.core = nodes(&[1, 2, 4]);
         let timed = |fault| Timed {
-            number: crate::ids::FaultNumber(7),
+            number: synod_adapter::ids::FaultNumber(7),
             at: Instant(1),
             hold: Span(1),
             fault,
@@ -556,7 +557,7 @@ mod tests {
 
     #[test]
     fn clients_that_are_idle_go_and_the_others_move_up() {
-        let mut plan = testing::plan(3);
+        let mut plan = samples::plan(3);
         plan.workload.clients = 4;
         plan.workload.idle = vec![Client(0), Client(3)];
         let fewer = fewer_clients(&plan);
@@ -570,7 +571,7 @@ mod tests {
     #[test]
     fn time_before_a_fault_is_cut_for_all_that_follows() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
-        let plan = testing::with(&[pause(1000), pause(1100)]);
+        let plan = samples::with(&[pause(1000), pause(1100)]);
         let first = sooner(&plan).remove(0);
         let times: Vec<u64> = first
             .nemesis
@@ -584,7 +585,7 @@ mod tests {
     #[test]
     fn pieces_go_by_their_places() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
-        let plan = testing::with(&[pause(100), pause(200), pause(300)]);
+        let plan = samples::with(&[pause(100), pause(200), pause(300)]);
         assert_eq!(pieces(&plan), 3);
         let left = without(&plan, &(1..2));
         let times: Vec<u64> = left

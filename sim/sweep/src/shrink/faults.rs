@@ -1,10 +1,10 @@
 //! Less in a fault: fewer replicas or clients that it strikes, and less that is left to chance. Faults
 //! themselves come and go in `edits`.
 
-use crate::plan::{Plan, Verb};
-use crate::scenario::fault::{
+use synod_scenario::fault::{
     Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Partition, Side, Who,
 };
+use synod_scenario::plan::{Plan, Verb};
 
 /// Whose process, disk or clock a fault is about, for a change of it.
 #[must_use]

@@ -7,11 +7,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::ids::{FaultNumber, Node};
-use crate::plan::{Plan, Timed, Verb};
-use crate::scenario::fault::{Aim, Fault, MessageFault, Who};
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::time::{Instant, Span};
+use synod_scenario::fault::{Aim, Fault, MessageFault, Who};
+use synod_scenario::plan::{Plan, Timed, Verb};
+
 use crate::shrink::search::Search;
-use crate::time::{Instant, Span};
 
 /// A list of so many faults can be read.
 const FEW: usize = 5;
@@ -144,15 +145,15 @@ fn kinds(some: &[String], more: &[String]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::glossary::names;
-    use crate::plan::draw::draw;
-    use crate::run::{RunSpec, run};
-    use crate::scenario::embedded::FILES;
-    use crate::scenario::form::Repro;
-    use crate::scenario::load::parse;
     use crate::shrink::brief::Scribe;
     use crate::shrink::case::{Case, Goal, Spent};
-    use crate::world::testing;
+    use synod_core::glossary::names;
+    use synod_core::run::{RunSpec, run};
+    use synod_scenario::embedded;
+    use synod_scenario::form::Repro;
+    use synod_scenario::load::parse;
+    use synod_scenario::plan::draw::draw;
+    use synod_scenario::plan::samples;
 
     #[test]
     fn two_of_a_kind_become_one_that_does_what_either_did() {
@@ -166,7 +167,7 @@ mod tests {
             fault: MessageFault::Lose(1_000_000),
         };
         let pause = Fault::Pause(Who::Leader);
-        let plan = testing::with(&[
+        let plan = samples::with(&[
             (100, 50, pause.clone()),
             (200, 50, lose(&[0], "accept")),
             (210, 10, lose(&[2, 0], "promise")),
@@ -195,7 +196,7 @@ mod tests {
     fn one_loss_does_what_a_hundred_cuts_did() {
         const NAME: &str = "liveness/many-elections";
         const SEED: u64 = 77;
-        let file = FILES.iter().find(|(name, _)| *name == NAME);
+        let file = embedded::files().iter().find(|(name, _)| *name == NAME);
         let (_, text) = file.expect("it is in the library");
         let scenario = parse(NAME, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
         let plan = draw(&scenario, SEED).without_lines();

@@ -7,16 +7,17 @@
 
 use std::collections::BTreeMap;
 
+use synod_adapter::time::Instant;
+use synod_check::checkers::jury::RECOVERY_TIME;
+use synod_check::trace::logged::LOG_TARGET;
 use synod_reports::record::{RunRecord, Verdict};
+use synod_scenario::choices::Strategy;
+use synod_scenario::plan::{Checks, Plan};
 
-use crate::check::jury::RECOVERY_TIME;
-use crate::choices::Strategy;
-use crate::plan::{Checks, Plan};
 use crate::shrink::amounts::Amount;
 use crate::shrink::brief::{Brief, Place};
 use crate::shrink::case::{Candidate, Case, Goal, Spent};
 use crate::shrink::{edits, faults};
-use crate::time::Instant;
 
 /// The most of a message that a title has.
 const MESSAGE_MAX: usize = 160;
@@ -261,7 +262,7 @@ impl Search<'_> {
 
     /// What a pass has come to, for `-vv`.
     fn tell(&self, pass: &str) {
-        tracing::debug!(
+        tracing::debug!(target: LOG_TARGET,
             "{pass}: {} runs, {} events so far, {} pieces, {} operations",
             self.case.spent.runs,
             self.case.spent.events,

@@ -2,23 +2,23 @@
 
 use std::collections::BTreeSet;
 
+use synod_adapter::time::{Instant, Span};
+use synod_core::glossary::names;
+use synod_core::run::{RunSpec, decisions, run};
 use synod_reports::record::{RunRecord, Verdict};
+use synod_scenario::embedded;
+use synod_scenario::form::Repro;
+use synod_scenario::load::parse;
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::to_toml;
+use synod_scenario::plan::{Plan, Verb};
 
-use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::plan::pin::to_toml;
-use crate::plan::{Plan, Verb};
-use crate::run::{RunSpec, decisions, run};
-use crate::scenario::embedded::FILES;
-use crate::scenario::form::Repro;
-use crate::scenario::load::parse;
 use crate::shrink::brief::{Brief, Scribe};
 use crate::shrink::case::{Candidate, Case, Goal, Spent};
 use crate::shrink::decisions::deviations;
 use crate::shrink::edits;
 use crate::shrink::labels::NEEDED;
 use crate::shrink::search::{Shrunk, shrink};
-use crate::time::{Instant, Span};
 
 /// A request that is tried again at another leader is executed again: it takes a change of leader, and
 /// little else of all this.
@@ -300,7 +300,10 @@ fn what_an_expectation_rests_on_stays() {
 fn what_passes_without_its_bug_does_so_once_it_is_small() {
     const NAME: &str = "liveness/chosen-by-the-dead";
     const ITS: &str = "deaf-candidate-deposes-forever";
-    let (_, text) = FILES.iter().find(|(name, _)| *name == NAME).expect(NAME);
+    let (_, text) = embedded::files()
+        .iter()
+        .find(|(name, _)| *name == NAME)
+        .expect(NAME);
     let scenario = parse(NAME, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let plan = draw(&scenario, 1).without_lines();
     let with = |bug| run(&spec(plan.clone(), bug)).record;
@@ -319,7 +322,7 @@ fn what_passes_without_its_bug_does_so_once_it_is_small() {
 
 #[test]
 fn every_plan_of_the_library_comes_back_from_its_brief_file() {
-    for (name, text) in FILES {
+    for (name, text) in embedded::files() {
         let scenario = parse(name, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
         let seed = scenario.repro.as_ref().map_or(5, |repro| repro.seed);
         let plan = draw(&scenario, seed).without_lines();

@@ -1,7 +1,6 @@
 //! What a reader may say.
 
 use super::*;
-use crate::panics::caught;
 
 #[test]
 fn a_kind_that_a_reader_does_not_have_is_the_subjects_fault() {
@@ -15,9 +14,11 @@ fn a_kind_that_a_reader_does_not_have_is_the_subjects_fault() {
         }
     }
     assert_eq!(Confused.kind_of(&[1]), Some("two"));
-    let panic = caught(|| Confused.kind_of(&[2])).expect_err("there are two");
+    let panic = std::panic::catch_unwind(|| Confused.kind_of(&[2])).expect_err("there are two");
     assert_eq!(
-        panic.message.strip_prefix(MISUSE),
+        panic
+            .downcast_ref::<String>()
+            .and_then(|text| text.strip_prefix(MISUSE)),
         Some("the reader says that a message is of kind 2 of 2, from 0")
     );
 }

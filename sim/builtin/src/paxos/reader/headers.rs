@@ -4,9 +4,9 @@
 use std::rc::Rc;
 
 use crc_fast::crc32_iscsi;
+use synod_adapter::process::Durable;
 
 use super::sectors::{SECTOR, word};
-use crate::subject::process::Durable;
 
 /// The offsets of the fields in a header.
 const CUT: usize = 40;

@@ -13,13 +13,13 @@
 use std::rc::Rc;
 
 use crc_fast::crc32_iscsi;
+use synod_adapter::fact::value_hash;
+use synod_adapter::process::{Durable, MediaReader};
 use synod_port::files::FileName;
 
 use super::headers::Headers;
 use super::sectors::{SECTOR, at, is_sound, number, short, word};
 use super::snapshots::Snapshots;
-use crate::subject::process::{Durable, MediaReader};
-use crate::trace::event::value_hash;
 
 const PROMISE_MAGIC: &[u8] = b"SPR2";
 
@@ -327,19 +327,19 @@ fn promise(sector: &[u8]) -> Option<(u64, u8)> {
 }
 
 /// Writes files by hand, for tests here and of the suite.
-#[cfg(test)]
-pub(crate) mod by_hand {
+#[doc(hidden)]
+pub mod by_hand {
     use super::*;
 
     /// The name.
-    pub(crate) fn name(name: &str) -> FileName {
-        FileName::new(name).unwrap()
+    pub fn name(name: &str) -> FileName {
+        FileName::new(name).expect("a valid file name")
     }
 
     /// A vote's record.
-    pub(crate) fn vote(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
+    pub fn vote(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
         let length = u32::try_from(VOTE_HEAD + value.len())
-            .unwrap()
+            .expect("it fits")
             .to_le_bytes();
         [
             &length[..],
@@ -353,23 +353,21 @@ pub(crate) mod by_hand {
     }
 
     /// The sectors of a group from `first` on.
-    pub(crate) fn group(
-        segment: u64,
-        first: u32,
-        group: u64,
-        records: &[Vec<u8>],
-    ) -> Vec<(u32, Vec<u8>)> {
+    pub fn group(segment: u64, first: u32, group: u64, records: &[Vec<u8>]) -> Vec<(u32, Vec<u8>)> {
         let payload = records.concat();
         let count = payload.len().div_ceil(SECTOR - at::PAYLOAD);
         let chunks = payload.chunks(SECTOR - at::PAYLOAD).enumerate();
         chunks
             .map(|(part, chunk)| {
-                let index = first + u32::try_from(part).unwrap();
+                let index = first + u32::try_from(part).expect("it fits");
                 let mut sector = vec![0; SECTOR];
                 sector[4..12].copy_from_slice(&group.to_le_bytes());
-                sector[20..22].copy_from_slice(&u16::try_from(part).unwrap().to_le_bytes());
-                sector[22..24].copy_from_slice(&u16::try_from(count).unwrap().to_le_bytes());
-                sector[24..26].copy_from_slice(&u16::try_from(chunk.len()).unwrap().to_le_bytes());
+                sector[20..22]
+                    .copy_from_slice(&u16::try_from(part).expect("it fits").to_le_bytes());
+                sector[22..24]
+                    .copy_from_slice(&u16::try_from(count).expect("it fits").to_le_bytes());
+                sector[24..26]
+                    .copy_from_slice(&u16::try_from(chunk.len()).expect("it fits").to_le_bytes());
                 sector[28..28 + chunk.len()].copy_from_slice(chunk);
                 let sum = crc32_iscsi(
                     &[
@@ -386,7 +384,7 @@ pub(crate) mod by_hand {
     }
 
     /// The sector of a promise.
-    pub(crate) fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
+    pub fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
         let mut sector = vec![0; SECTOR];
         sector[4..8].copy_from_slice(PROMISE_MAGIC);
         sector[32..40].copy_from_slice(&ballot.0.to_le_bytes());
@@ -397,7 +395,7 @@ pub(crate) mod by_hand {
     }
 
     /// Sectors as a sync tells them.
-    pub(crate) fn borrowed(sectors: &[(u32, Vec<u8>)]) -> Vec<(u32, &[u8])> {
+    pub fn borrowed(sectors: &[(u32, Vec<u8>)]) -> Vec<(u32, &[u8])> {
         sectors
             .iter()
             .map(|(index, sector)| (*index, sector.as_slice()))

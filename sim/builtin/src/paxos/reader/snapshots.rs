@@ -2,10 +2,10 @@
 //! its name `snap-N` is durable.
 
 use crc_fast::crc32_iscsi;
+use synod_adapter::process::Durable;
 use synod_port::files::FileName;
 
 use super::sectors::{PAYLOAD_MAX, SECTOR, is_sound, number, word};
-use crate::subject::process::Durable;
 
 const MAGIC: &[u8] = b"SSN1";
 /// What marks the place of a snapshot's sectors.

@@ -2,13 +2,15 @@
 
 use std::sync::Arc;
 
-use super::*;
-use crate::history::operation::{Action, Call, Return};
-use crate::ids::Client;
-use crate::subject::synod::reader::SynodReader;
-use crate::subject::synod::reader::media::by_hand;
-use crate::trace::event::{Fact, Outcome, value_hash};
+use synod_adapter::fact::{Fact, value_hash};
+use synod_adapter::ids::Client;
+use synod_builtin::paxos::reader::SynodReader;
+use synod_builtin::paxos::reader::media::by_hand;
+use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::FileName;
+
+use super::*;
+use crate::trace::event::Outcome;
 
 fn suite(checks: Checks, only: Option<&str>) -> Suite {
     Suite::new(SuiteConfig {

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::choices::loose::Loose;
-use crate::ids::Node;
+use synod_adapter::ids::Node;
+use synod_scenario::choices::loose::Loose;
+
 use crate::world::watch::{Asked, Stepped};
 
 /// Of so many things at most every subset is tried.
@@ -69,7 +70,7 @@ mod tests {
     use synod_port::files::FileName;
 
     use super::*;
-    use crate::choices::loose::Part;
+    use synod_scenario::choices::loose::Part;
 
     fn things(count: u32) -> Vec<Loose> {
         let thing = |sector| Loose {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use synod_reports::fingerprint::fingerprint;
 use synod_reports::record::RunRecord;
+use synod_scenario::choices::strike::{Blow, Strike};
 
-use crate::choices::strike::{Blow, Strike};
 use crate::world::watch::Window;
 
 /// How often each blow fell, by [`Blow::ALL`].

@@ -1,15 +1,15 @@
 //! Crash points find what is planted, in the fork and in a straight line, and nothing in honest code.
 
+use synod_adapter::process::ProbeLevel;
+use synod_adapter::time::{Instant, Span};
+use synod_builtin::paxos::Synod;
+use synod_check::checkers::jury::{FENCING_AUDIT, Jury, LAST_QUORUM_AUDIT};
 use synod_reports::record::Verdict;
+use synod_scenario::fault::Cut;
+use synod_scenario::plan::{Distribution, Plan};
 
 use super::*;
-use crate::check::jury::{FENCING_AUDIT, Jury, LAST_QUORUM_AUDIT};
-use crate::plan::{Distribution, Plan};
 use crate::run::run;
-use crate::scenario::fault::Cut;
-use crate::subject::process::ProbeLevel;
-use crate::subject::synod::Synod;
-use crate::time::{Instant, Span};
 use crate::world::testing;
 
 /// A few writes, small segments, and a leader who is cut off for a while.

@@ -1,20 +1,20 @@
 //! How soon a healed cluster answers, and bad luck.
 
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Dialect, Facts, Input, Now, Output, Process, Setup, Subject};
+use synod_adapter::time::Span;
+use synod_builtin::abd::Abd;
+use synod_builtin::paxos::Synod;
+use synod_port::files::FileName;
 use synod_reports::record::RunRecord;
+use synod_scenario::choices::Strategy;
+use synod_scenario::fault::{Fault, Who};
+use synod_scenario::plan::{Mix, Plan};
 
-use crate::choices::Strategy;
-use crate::ids::Node;
-use crate::plan::{Mix, Plan};
 use crate::run::course::{Phase, Run};
 use crate::run::{RunSpec, run_judged};
-use crate::scenario::fault::{Fault, Who};
-use crate::subject::abd::Abd;
-use crate::subject::process::{Dialect, Facts, Input, Now, Output, Process, Setup, Subject};
-use crate::subject::synod::Synod;
-use crate::time::Span;
-use crate::trace::event::Fact;
 use crate::world::testing;
-use synod_port::files::FileName;
 
 /// The register of `abd`, which from three seconds on, where tests heal, is deaf to clients for a
 /// while: always, or when the first of them came at a time that every other one avoids.

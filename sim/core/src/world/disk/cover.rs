@@ -4,9 +4,9 @@
 use std::num::NonZeroU64;
 
 use smallvec::SmallVec;
+use synod_scenario::choices::loose::Part;
 
 use super::block::{SECTOR_BYTES, Sector, sectors_in};
-use crate::choices::loose::Part;
 
 /// Numbers the changes of a disk's content.
 pub(super) type Stamp = NonZeroU64;

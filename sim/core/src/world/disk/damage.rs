@@ -3,9 +3,9 @@
 use std::fmt::{self, Formatter};
 
 use synod_port::files::FileName;
+use synod_scenario::fault::Spots;
 
 use super::block::FlawId;
-use crate::scenario::fault::Spots;
 
 /// What is to be damaged.
 #[derive(Clone, Copy, Debug)]

@@ -2,10 +2,10 @@
 //! two that no directory sync covers yet.
 
 use synod_port::files::FileName;
+use synod_scenario::choices::loose::{Loose, Part};
+use synod_scenario::choices::{Choices, Label};
 
 use super::survival::{Kept, Survival};
-use crate::choices::loose::{Loose, Part};
-use crate::choices::{Choices, Label};
 
 /// A file, whatever its name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -18,6 +18,8 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 use synod_port::files::{Bytes, FileName};
+use synod_scenario::choices::loose::Part;
+use synod_scenario::choices::{Choices, Label};
 
 use super::block::{
     SECTOR, SECTOR_BYTES, Sector, ZEROS, bytes_of, patched, sectors_in, unreadable, whole,
@@ -25,8 +27,6 @@ use super::block::{
 use super::cover::{Cover, Covered, Stamp};
 use super::report::PowerReport;
 use super::survival::{Kept, Survival};
-use crate::choices::loose::Part;
-use crate::choices::{Choices, Label};
 
 /// A sector whose visible content is not known to be on the media.
 #[derive(Clone, Debug)]

@@ -8,13 +8,14 @@
 
 use std::rc::Rc;
 
+use synod_adapter::ids::FaultNumber;
+use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+
 use super::Disk;
 use super::block::{Block, Flaw, FlawId, Sector, ZEROS, bytes_of};
 use super::cover::{Cover, Stamp};
 use super::damage::{Damage, Hit};
 use super::directory::FileId;
-use crate::choices::{Choices, FaultAt, Label, Matter, Topic};
-use crate::ids::FaultNumber;
 
 /// Whether a write is to be misdirected.
 #[derive(Clone, Debug, Default)]

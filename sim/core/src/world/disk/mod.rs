@@ -42,10 +42,10 @@ use self::file::File;
 use self::misdirect::Misdirection;
 use self::power::naming;
 use self::survival::Survival;
-use crate::choices::loose::{Loose, Part};
-use crate::choices::{Choices, FaultAt, Label, Matter, Topic};
-use crate::scenario::fault::Keep;
-use crate::subject::contract::Disks;
+use synod_adapter::contract::Disks;
+use synod_scenario::choices::loose::{Loose, Part};
+use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::Keep;
 
 /// An operation that was submitted and has not completed.
 #[derive(Clone, Debug)]

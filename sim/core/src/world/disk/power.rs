@@ -1,6 +1,9 @@
 //! How a process dies on a disk, and how a disk loses its power.
 
 use synod_port::files::{DiskOp, FileName};
+use synod_scenario::choices::loose::{Loose, Part};
+use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::Keep;
 
 use super::block::{SECTOR_BYTES, sectors_in};
 use super::directory::{Directory, FileId};
@@ -8,9 +11,6 @@ use super::file::File;
 use super::report::{KillReport, PowerReport, Synced, Ticket};
 use super::survival::{Kept, Survival};
 use super::{Covers, Disk, UnderWay};
-use crate::choices::loose::{Loose, Part};
-use crate::choices::{Choices, FaultAt, Label, Matter, Topic};
-use crate::scenario::fault::Keep;
 
 impl Disk {
     /// The process was killed. Its completed writes stay visible and unsynced; writes under way

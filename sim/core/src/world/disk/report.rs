@@ -5,11 +5,11 @@ use std::fmt::{self, Display, Formatter};
 
 use smallvec::SmallVec;
 use synod_port::files::{DiskError, DiskOk, FileName};
+use synod_scenario::choices::loose::{Loose, Part};
 
 use super::block::bytes_of;
 use super::cover::Cover;
 use super::damage::Hit;
-use crate::choices::loose::{Loose, Part};
 
 /// Names an operation under way on one disk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -3,12 +3,12 @@
 use std::rc::Rc;
 
 use synod_port::files::FileName;
+use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
 
 use super::Disk;
 use super::block::{Block, Flaw, FlawId, SECTOR, Sector, ZEROS, bytes_of};
 use super::damage::{Damage, Hit, Rot};
 use super::directory::FileId;
-use crate::choices::{Choices, FaultAt, Label, Matter, Topic};
 
 /// How many sectors are the tail of a file.
 const TAIL: usize = 4;

@@ -2,10 +2,9 @@
 //! be seen.
 
 use synod_port::files::FileName;
-
-use crate::choices::loose::{Loose, Part};
-use crate::choices::{Choices, Label};
-use crate::scenario::fault::Keep;
+use synod_scenario::choices::loose::{Loose, Part};
+use synod_scenario::choices::{Choices, Label};
+use synod_scenario::fault::Keep;
 
 /// What of all that no sync covers survives a death.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

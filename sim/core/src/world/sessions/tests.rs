@@ -5,19 +5,19 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use proptest::prelude::*;
+use synod_adapter::contract::Links;
+use synod_adapter::ids::{Endpoint, FaultNumber, Node};
+use synod_adapter::process::{Dialect, Input, Now, Output, ProbeLevel, Process, Setup, Subject};
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::{Event, Stamp};
+use synod_check::trace::observer::Observer;
 use synod_port::files::FileName;
+use synod_scenario::choices::Seeded;
+use synod_scenario::fault::{Aim, Boundary, Cut, Fault, MessageFault, Until, Who};
+use synod_scenario::plan::{Plan, Timed};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::choices::Seeded;
-use crate::ids::{Endpoint, FaultNumber, Node};
-use crate::plan::{Plan, Timed};
-use crate::scenario::fault::{Aim, Boundary, Cut, Fault, MessageFault, Until, Who};
-use crate::subject::contract::Links;
-use crate::subject::ping::Silent;
-use crate::subject::process::{Dialect, Input, Now, Output, ProbeLevel, Process, Setup, Subject};
-use crate::time::{Instant, Span};
-use crate::trace::event::{Event, Stamp};
-use crate::trace::observer::Observer;
+use crate::ping::Silent;
 use crate::world::tally::Effect;
 use crate::world::testing::{self, cut, storm};
 use crate::world::world::World;
@@ -189,7 +189,7 @@ static SESSIONS: Counters = Counters(Links::Sessions);
 fn plan(seed: u64, beyond: bool) -> Plan {
     let mut plan = storm(seed);
     plan.network.beyond_contract = beyond;
-    plan.network.latency = crate::plan::Distribution::Exponential {
+    plan.network.latency = synod_scenario::plan::Distribution::Exponential {
         mean: Span::from_millis(4),
         max: Span::from_millis(60),
     };

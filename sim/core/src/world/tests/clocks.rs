@@ -2,19 +2,19 @@
 
 use std::sync::Arc;
 
+use synod_adapter::contract::Clocks;
+use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
+use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
+use synod_scenario::library::Library;
+use synod_scenario::plan::Clock;
+use synod_sweep::applying::lacking;
+use synod_sweep::source::planned;
 use toml::Spanned;
 
 use super::*;
 use crate::glossary::names;
-use crate::plan::Clock;
-use crate::scenario::library::Library;
-use crate::subject::contract::Clocks;
-use crate::subject::ping::Silent;
-use crate::subject::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
-use crate::subject::synod::Synod;
-use crate::sweep::applying::lacking;
-use crate::sweep::source::planned;
+use crate::ping::Silent;
 
 /// How long a lease is, by the clock of whoever lends it.
 const LEASE: u64 = 100_000_000;

@@ -2,12 +2,12 @@
 
 use std::collections::VecDeque;
 
+use synod_adapter::contract::Disks;
+use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
 use super::*;
-use crate::subject::contract::Disks;
-use crate::subject::ping::Silent;
-use crate::subject::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
+use crate::ping::Silent;
 
 /// Bytes that it takes for atomic.
 const PAGE: u32 = 4096;

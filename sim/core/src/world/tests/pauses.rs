@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use synod_adapter::process::{Dialect, Input, Now, Output, ProbeLevel, Process, Setup, Subject};
 use synod_port::files::FileName;
+use synod_scenario::choices::{Choices, Label, Seeded};
 
 use super::*;
-use crate::choices::{Choices, Label, Seeded};
-use crate::subject::ping::Silent;
-use crate::subject::process::{Dialect, Input, Now, Output, ProbeLevel, Process, Setup, Subject};
+use crate::ping::Silent;
 use crate::world::clock::EPOCH;
 
 /// Tells everybody its time every 20 ms, and stops when it hears of a later one than its own.

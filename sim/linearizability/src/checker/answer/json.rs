@@ -2,8 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::check::linearizability::answer::{Explanation, text};
-use crate::check::linearizability::contradiction::Contradiction;
+use crate::checker::answer::{Explanation, text};
+use crate::checker::contradiction::Contradiction;
 use crate::history::recorded::{Asked, History, Outcome};
 use crate::history::values::ABSENT;
 

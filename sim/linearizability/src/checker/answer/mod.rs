@@ -7,17 +7,17 @@
 pub mod json;
 pub mod text;
 
-use crate::check::linearizability::budget::{Budget, Exhausted};
-use crate::check::linearizability::check::ByKey;
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::depth::depth_first;
-use crate::check::linearizability::machine::Machine;
-use crate::check::linearizability::partition::{OPEN, Partition, Renumber};
-use crate::check::linearizability::register::RegisterMachine;
-use crate::check::linearizability::restriction::{refuted, written_once};
-use crate::check::linearizability::search::{Ending, Remember, search};
-use crate::check::linearizability::turns::InTurn;
-use crate::check::linearizability::zones::{Zones, zones};
+use crate::checker::budget::{Budget, Exhausted};
+use crate::checker::check::ByKey;
+use crate::checker::contradiction::Contradiction;
+use crate::checker::depth::depth_first;
+use crate::checker::machine::Machine;
+use crate::checker::partition::{OPEN, Partition, Renumber};
+use crate::checker::register::RegisterMachine;
+use crate::checker::restriction::{refuted, written_once};
+use crate::checker::search::{Ending, Remember, search};
+use crate::checker::turns::InTurn;
+use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::History;
 
 /// Why a key of a history is not linearizable. Operations are indices into [`History::operations`].
@@ -258,7 +258,7 @@ fn numbers(partition: &Partition<'_>, prefix: &Partition<'_>) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::check::linearizability::generate::{Shape, generate};
+    use crate::checker::generate::{Shape, generate};
     use crate::history::input::{Format, Model, read};
     use crate::history::recorded::{Asked, Outcome};
 

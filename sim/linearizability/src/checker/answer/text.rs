@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use crate::check::linearizability::answer::Explanation;
-use crate::check::linearizability::contradiction::Contradiction;
-use crate::check::linearizability::witness::Refuted;
+use crate::checker::answer::Explanation;
+use crate::checker::contradiction::Contradiction;
+use crate::checker::witness::Refuted;
 use crate::history::recorded::{Asked, History, Outcome, Recorded};
 use crate::history::values::{ABSENT, Form, Val};
 

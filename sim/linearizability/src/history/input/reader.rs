@@ -27,12 +27,12 @@ const WRAPPER_FIELDS: &[&str] = &["history", "operations", "ops", "events"];
 /// Reads one history from one or more files.
 ///
 /// ```
-/// use synod_sim::history::input::{DataType, HistoryReader, ReadOptions};
+/// use synod_linearizability::history::input::{DataType, HistoryReader, ReadOptions};
 ///
 /// let mut reader = HistoryReader::new(ReadOptions::new(DataType::Counter));
 /// reader.read(&b"0 :invoke :add 2\n0 :ok :add 2\n"[..])?;
 /// assert_eq!(reader.finish()?.history.operations.len(), 1);
-/// # Ok::<(), synod_sim::history::input::InputError>(())
+/// # Ok::<(), synod_linearizability::history::input::InputError>(())
 /// ```
 pub struct HistoryReader {
     options: ReadOptions,

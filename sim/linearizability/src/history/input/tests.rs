@@ -1,7 +1,7 @@
 //! Tests of the readers as a whole. `tests/histories` tests them through the command.
 
-use crate::check::linearizability::budget::Budget;
-use crate::check::linearizability::check::{Verdict, check};
+use crate::checker::budget::Budget;
+use crate::checker::check::{Verdict, check};
 use crate::history::input::{FailedCas, Format, Model, Wanted, read, read_as};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
 use crate::history::values::ABSENT;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{errors, good, reports, says, warnings};
+use crate::fault::{Fault, Partition};
 use crate::plan::Verb;
 use crate::plan::draw::draw;
-use crate::scenario::fault::{Fault, Partition};
 
 #[test]
 fn a_shape_that_cuts_nothing_is_told_what_it_needs() {

@@ -1,12 +1,13 @@
 //! Files that are laid over others.
 
+use crate::test_names::names;
+
 use super::{HEAD, says};
-use crate::glossary::names;
+use crate::layers::DEPTH_MAX;
+use crate::load::{load_all, load_file, parse};
+use crate::model::Scenario;
 use crate::plan::draw::draw;
-use crate::scenario::layers::DEPTH_MAX;
-use crate::scenario::load::{load_all, load_file, parse};
-use crate::scenario::model::Scenario;
-use crate::scenario::problem::LoadError;
+use crate::problem::LoadError;
 
 const BASE: &str = "[cluster]\nreplicas = 5\nheartbeat = \"20ms\"\n[network]\nlatency = { shape = \
                     \"exponential\", mean = \"3ms\", max = \"90ms\" }\nloss = \"1%\"\n[workload]\n\

@@ -1,10 +1,11 @@
 //! Files that are several scenarios.
 
+use crate::test_names::names;
+
 use super::{HEAD, errors, says};
-use crate::glossary::names;
+use crate::load::parse_all;
+use crate::model::Scenario;
 use crate::plan::draw::draw;
-use crate::scenario::load::parse_all;
-use crate::scenario::model::Scenario;
 
 fn cells(body: &str, sets: &[&str]) -> Vec<Scenario> {
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();

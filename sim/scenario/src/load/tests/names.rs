@@ -1,10 +1,11 @@
 //! Names that scenarios use and others define.
 
+use crate::test_names::names;
+
 use super::{HEAD, errors, errors_of, good, parse_with_warnings, says, warnings};
-use crate::glossary::names;
-use crate::scenario::embedded;
-use crate::scenario::load::parse;
-use crate::scenario::names::SubjectNames;
+use crate::embedded;
+use crate::load::parse;
+use crate::names::SubjectNames;
 
 #[test]
 fn an_unknown_name_is_underlined_and_the_right_one_suggested() {
@@ -170,7 +171,7 @@ fn a_scenario_of_no_engine_may_name_what_others_have() {
         own: &[],
     };
     names.subjects.insert(0, guest);
-    for (name, text) in embedded::FILES {
+    for (name, text) in embedded::files() {
         let read = parse(name, text, &[], &names);
         assert!(read.is_ok(), "{read:?}");
     }

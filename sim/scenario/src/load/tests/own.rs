@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use crate::test_names::names;
+use synod_adapter::settings::OwnSetting;
+
 use super::{HEAD, says};
-use crate::glossary::names;
+use crate::form::Repro;
+use crate::load::{parse, parse_all};
+use crate::model::Scenario;
+use crate::names::{Names, SubjectNames};
 use crate::plan::draw::draw;
 use crate::plan::pin::to_toml;
-use crate::scenario::form::Repro;
-use crate::scenario::load::{parse, parse_all};
-use crate::scenario::model::Scenario;
-use crate::scenario::names::{Names, SubjectNames};
-use crate::scenario::own::OwnSetting;
-use crate::scenario::problem::LoadError;
+use crate::problem::LoadError;
 
 const SNAPSHOT: OwnSetting = OwnSetting {
     name: "snapshot",

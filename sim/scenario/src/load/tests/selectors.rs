@@ -1,14 +1,15 @@
 //! Whom a verb is about, and what comes of that in a plan.
 
+use crate::test_names::names;
+use synod_adapter::ids::Node;
+
 use super::{good, reports, says, warnings};
-use crate::glossary::names;
-use crate::ids::Node;
+use crate::fault::{Fault, Who};
+use crate::form::Repro;
+use crate::load::parse;
 use crate::plan::draw::draw;
 use crate::plan::pin::to_toml;
 use crate::plan::{Expectation, Verb};
-use crate::scenario::fault::{Fault, Who};
-use crate::scenario::form::Repro;
-use crate::scenario::load::parse;
 
 fn of(steps: &str) -> String {
     format!("[cluster]\nreplicas = 5\n[workload]\n{steps}")

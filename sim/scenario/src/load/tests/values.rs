@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use toml::Value;
 
 use super::*;
-use crate::scenario::embedded::FILES;
+use crate::embedded;
 
 /// What serde and the TOML crate call things.
 const THEIRS: [&str; 12] = [
@@ -130,7 +130,7 @@ fn no_value_is_refused_in_the_words_of_others() {
     let wrongs = wrongs.remove("v").expect("it is there");
     let names = names();
     let (mut tried, mut refused) = (BTreeSet::new(), 0);
-    for (name, text) in FILES {
+    for (name, text) in embedded::files() {
         let whole = Value::Table(text.parse().expect("the library is TOML"));
         each_place(&whole, "", &mut |path, put| {
             if !tried.insert(path.to_owned()) {

@@ -1,7 +1,8 @@
 //! Bit rot, misdirected writes and latent sector errors.
 
+use synod_scenario::fault::Spots;
+
 use super::*;
-use crate::scenario::fault::Spots;
 
 #[test]
 fn rot_hits_only_what_was_synced_and_is_seen_at_once() {

@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use synod_adapter::ids::FaultNumber;
+use synod_scenario::choices::loose::Loose;
+use synod_scenario::choices::{FaultAt, Seeded};
+
 use super::*;
-use crate::choices::loose::Loose;
-use crate::choices::{FaultAt, Seeded};
-use crate::ids::FaultNumber;
 
 mod damage;
 mod death;

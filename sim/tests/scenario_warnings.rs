@@ -1,12 +1,13 @@
 //! Each rule loads its scenario with one warning, and the scenario still runs and replays.
 
-use crate::glossary::names;
-use crate::plan::draw::draw;
-use crate::plan::pin::to_toml;
-use crate::run::{RunSpec, run};
-use crate::scenario::form::Repro;
-use crate::scenario::library::Library;
-use crate::scenario::load::{Loaded, parse_with_warnings};
+use synod_core::glossary::names;
+use synod_core::run::{RunSpec, run};
+
+use synod_scenario::form::Repro;
+use synod_scenario::library::Library;
+use synod_scenario::load::{Loaded, parse_with_warnings};
+use synod_scenario::plan::draw::draw;
+use synod_scenario::plan::pin::to_toml;
 
 const HEAD: &str = "format = 1\ntitle = 't'\nwhy = 'w'\n";
 

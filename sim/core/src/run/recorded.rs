@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use super::{Choices, Label, Matter, Seeded, Topic};
+use synod_scenario::choices::{Choices, Label, Matter, Seeded, Topic};
 
 /// By matter and topic, the words that were drawn, in order.
 pub(crate) type Log = BTreeMap<(Matter, Topic), Vec<u64>>;

@@ -1,0 +1,40 @@
+//! Hands the build identity and the embedded scenarios to the crates below.
+//!
+//! Both change often. Submitting them at link time keeps those crates from being rebuilt, and works for programs
+//! that call into the simulator without going through [`main_with`](crate::main_with).
+
+use synod_scenario::embedded::{EmbeddedLibrary, Files};
+use synod_sweep::build::BuildInfo;
+
+/// The commit, or `unknown`.
+pub const COMMIT: &str = env!("SYNOD_COMMIT");
+
+/// A hash of the sources and locked dependencies. The profile does not matter.
+pub const BUILD: &str = env!("SYNOD_BUILD");
+
+/// The name and the text of each file in `scenarios/`, sorted by name.
+pub const FILES: Files = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
+
+inventory::submit! {
+    BuildInfo {
+        commit: COMMIT,
+        source_hash: BUILD,
+        built_from: env!("SYNOD_BUILT_FROM"),
+        package_folder: env!("CARGO_MANIFEST_DIR"),
+    }
+}
+
+inventory::submit! {
+    EmbeddedLibrary { subject: "synod", files: || FILES }
+}
+
+#[cfg(test)]
+mod tests {
+    use synod_scenario::embedded;
+
+    #[test]
+    fn the_embedded_scenarios_are_those_of_the_folder() {
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
+        assert_eq!(embedded::files(), embedded::read_for_tests(folder));
+    }
+}

@@ -1,0 +1,140 @@
+//! A `ReplicatedLog` is checked without instrumentation of its own.
+
+use synod_reports::record::{RunRecord, Verdict};
+
+use synod_adapter::ids::Node;
+use synod_adapter::kit::frame::{Packed, pack, unpack};
+use synod_adapter::kit::host::{Host, Label, Leaves};
+use synod_adapter::kit::served::Served;
+use synod_adapter::kit::service::ReplicatedLog;
+use synod_adapter::kit::service::Start;
+use synod_adapter::process::Refusal;
+use synod_adapter::process::{Setup, Subject};
+use synod_check::checkers::jury::Jury;
+use synod_check::checkers::suite::Suite;
+use synod_check::verdict::court::Court;
+use synod_core::run::{Checks, RunSpec, run_judged};
+use synod_scenario::plan::samples;
+
+/// The first replica decides alone, and sends the others its whole log; the third one may lose what comes late.
+#[derive(Clone)]
+struct Copied<const RIGHT: bool> {
+    node: Node,
+    others: Vec<Node>,
+    log: Vec<Vec<u8>>,
+}
+
+impl<const RIGHT: bool> ReplicatedLog for Copied<RIGHT> {
+    const NAME: &'static str = "copied";
+    const KINDS: &'static [&'static str] = &["accept"];
+    const PATIENCE: u32 = 3;
+    const HAS_LEADER: bool = false;
+
+    fn quorums(_: &Setup) -> Vec<Vec<Node>> {
+        vec![vec![Node(0)]]
+    }
+
+    fn start(start: &Start, _: &[u8], _: &mut Host) -> Self {
+        let others = (1..start.setup.replicas).map(Node);
+        Self {
+            node: start.node,
+            others: others.filter(|_| start.node == Node(0)).collect(),
+            log: Vec::new(),
+        }
+    }
+
+    fn on_message(&mut self, _: Node, mut bytes: &[u8]) {
+        let mut log = Vec::new();
+        while let Some(Packed { texts, rest, .. }) = unpack::<0, 1>(bytes) {
+            log.push(texts[0].to_vec());
+            bytes = rest;
+        }
+        if log.len() > self.log.len() {
+            self.log = log;
+        }
+    }
+
+    fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
+        if self.node != Node(0) {
+            return Err(Refusal::Retry(Some(Node(0))));
+        }
+        self.log.push(command);
+        Ok(())
+    }
+
+    fn settle(&mut self, host: &mut Host) {
+        let applied = usize::try_from(host.applied()).expect("it is an index of the log");
+        if applied == self.log.len() {
+            return;
+        }
+        let (mut whole, kind, ballot) = (Vec::new(), "accept", None);
+        for entry in &self.log {
+            pack(&[], &[entry], &mut whole);
+        }
+        for other in &self.others {
+            host.send(*other, Label { kind, ballot }, &whole, Leaves::AtOnce);
+        }
+        host.decided(self.log.len() as u64);
+        for (entry, index) in self.log[applied..].iter().zip(applied..) {
+            let is_lost = !RIGHT && self.node == Node(2) && index >= 20;
+            host.apply(if is_lost { &[] } else { &entry[..] }, Leaves::AtOnce);
+        }
+    }
+
+    fn store(&mut self, _: bool) -> Option<Vec<u8>> {
+        None
+    }
+
+    fn fork(&self) -> Option<Self> {
+        Some(self.clone())
+    }
+}
+
+const OF_FACTS: [&str; 3] = ["agreement", "convergence", "prefix"];
+
+fn record(subject: &'static dyn Subject, only: &[&str]) -> RunRecord {
+    let spec = RunSpec {
+        subject: subject.name().to_owned(),
+        jury: Jury::only(only.iter().copied()),
+        ..RunSpec::new(samples::plan(3))
+    };
+    let court = Court::new(3, subject.reader(), Checks::All, spec.jury.clone());
+    run_judged(&spec, subject, court).record
+}
+
+#[test]
+fn what_a_replicated_log_applies_is_judged_without_a_line_of_its_own() {
+    let right = record(&Served::<Copied<true>>::SUBJECT, &OF_FACTS);
+    assert_eq!(right.verdict, Verdict::Pass, "{right:?}");
+    for check in OF_FACTS {
+        assert!(right.checks[check] > 0, "{check}: {:?}", right.checks);
+    }
+    for check in OF_FACTS {
+        let wrong = record(&Served::<Copied<false>>::SUBJECT, &[check]);
+        assert_eq!(wrong.check.as_deref(), Some(check), "{:?}", wrong.message);
+    }
+}
+
+#[test]
+fn what_it_declares_is_the_subjects() {
+    let subject = Served::<Copied<true>>::SUBJECT;
+    let setup = Setup {
+        cluster: 1,
+        replicas: 3,
+        knobs: synod_adapter::settings::Knobs::default(),
+        bug: None,
+        probe: synod_adapter::process::ProbeLevel::Full,
+    };
+    assert_eq!(subject.quorums(&setup), [[Node(0)]]);
+    assert_eq!((subject.patience(), subject.has_leader()), (3, false));
+}
+
+#[test]
+fn what_it_does_not_tell_is_not_judged() {
+    let unjudged: Vec<_> = Suite::unjudged(&Served::<Copied<true>>::SUBJECT).collect();
+    for check in OF_FACTS {
+        assert!(unjudged.iter().all(|(name, _)| *name != check), "{check}");
+    }
+    assert!(unjudged.contains(&("stability", "facts of ballots")));
+    assert!(unjudged.contains(&("ghost", "media")));
+}
