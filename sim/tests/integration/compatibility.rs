@@ -3,13 +3,10 @@
 
 #![cfg(target_os = "linux")]
 
-#[expect(dead_code, reason = "other test binaries use the rest of it")]
-mod command;
-
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use command::{Answer, folder, run, run_with};
+use crate::command::{Answer, folder, run, run_with};
 use serde_json::Value;
 
 fn fixtures(kind: &str) -> PathBuf {

@@ -1,9 +1,7 @@
 //! `synod diff` as a user runs it: equal sides do not part, a planted bug does, folders are compared
 //! with each other and with a subject, and what cannot be compared is refused.
 
-mod command;
-
-use command::{folder, refused, run};
+use crate::command::{folder, refused, run};
 
 #[test]
 fn equal_sides_see_the_same_and_a_planted_bug_shows() {

@@ -2,9 +2,7 @@
 
 #![cfg(target_os = "linux")]
 
-mod command;
-
-use command::{folder, refused, run, run_with};
+use crate::command::{folder, refused, run, run_with};
 
 /// Old sweeps go, and those that somebody named do not.
 #[test]

@@ -20,9 +20,7 @@ use synod_linearizability::history::jsonl;
 use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
-mod damage;
-
-use damage::{damage, damaged};
+use crate::damage::{damage, damaged};
 
 /// What is put into a history.
 const PIECES: &[&str] = &[

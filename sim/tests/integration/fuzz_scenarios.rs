@@ -15,9 +15,7 @@ use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
 
-mod damage;
-
-use damage::{damage, damaged};
+use crate::damage::{damage, damaged};
 
 /// One in so many of what can be run is run, for so many events.
 const RUN_ONE_IN: u32 = 20;

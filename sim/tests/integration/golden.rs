@@ -5,9 +5,7 @@ use synod_sweep::golden::{PATH, digests};
 #[test]
 fn the_golden_digests_are_reproduced() {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    // The library in the folder is the one that was blessed.
-    std::env::set_current_dir(&root).expect("the workspace is there");
-    let committed = std::fs::read_to_string(PATH)
+    let committed = std::fs::read_to_string(root.join(PATH))
         .unwrap_or_else(|error| panic!("{PATH}: {error}; run `cargo xtask bless`"));
     let now = digests().expect("the mix passes");
     for (committed, now) in committed.lines().zip(now.lines()) {

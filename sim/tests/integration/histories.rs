@@ -3,13 +3,9 @@
 //!
 //! A file is named `<what>[.line-<n>].<model>.<kind>`; its folder is the verdict.
 
-#[path = "histories/command.rs"]
 mod command;
-#[path = "histories/etcd.rs"]
 mod etcd;
-#[path = "histories/formats.rs"]
 mod formats;
-#[path = "histories/inputs.rs"]
 mod inputs;
 
 use std::fs;

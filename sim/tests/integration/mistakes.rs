@@ -3,12 +3,11 @@
 
 #![cfg(target_os = "linux")]
 
-mod command;
 mod no_effect;
 
 use std::process::Command;
 
-use command::{folder, refused, run, run_with};
+use crate::command::{folder, refused, run, run_with};
 
 const HEAD: &str = "format = 1\ntitle = \"x\"\nwhy = \"y\"\n";
 

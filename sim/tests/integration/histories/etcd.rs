@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::command::{Answer, check, check_path};
+use super::command::{Answer, check, check_path};
 
 type Exchange = (Value, Value);
 

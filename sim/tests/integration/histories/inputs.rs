@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use crate::command::check;
+use super::command::check;
 
 /// Renders `process type f value` rows as history.txt, history.edn and JSON lines. A fifth column is
 /// an error.

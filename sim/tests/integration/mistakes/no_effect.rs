@@ -1,7 +1,7 @@
 //! The commands report faults, steps and milestones that have no effect.
 
+use super::{HEAD, write};
 use crate::command::{Answer, folder, run};
-use crate::{HEAD, write};
 
 /// Runs `command` next to `x.toml`, a short scenario that ends with `body`. `;` in `body` stands for
 /// a line break.
