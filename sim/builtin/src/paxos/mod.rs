@@ -2,6 +2,7 @@
 
 pub mod bug_cards;
 pub mod dialect;
+mod probe;
 pub mod reader;
 
 use synod_adapter::fact::{Fact, value_hash};
@@ -16,9 +17,11 @@ use synod_engine::ids::{Ballot, ClientAddr, ClusterId, NodeId};
 use synod_engine::io;
 use synod_engine::key_value::KeyValue;
 use synod_engine::node::Node as EngineNode;
-use synod_engine::probe::{BugsOnly, Full, Probe};
+use synod_engine::probe::Probe;
 use synod_engine::time::{Mono, Now as EngineNow, Span, Wall};
 use synod_port::files::FileName;
+
+use probe::SimProbe;
 
 /// The multi-Paxos engine.
 pub struct Synod;
@@ -41,14 +44,10 @@ impl Subject for Synod {
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         let config = config(setup, node);
         let bug = setup.bug.as_deref().and_then(Bug::named);
-        // Mostly there is no bug, and then facts and contracts come without guards that ask for one.
+        // Each probe type compiles the engine once more, so there are only two: none, and all.
         match (setup.probe, bug) {
-            (ProbeLevel::Nothing, _) => host(config, ()),
-            (ProbeLevel::BugsOnly, _) => host(config, BugsOnly::new(bug)),
-            (ProbeLevel::Facts, None) => host(config, Full::beside(()).lenient()),
-            (ProbeLevel::Facts, _) => host(config, Full::without_contracts(bug)),
-            (ProbeLevel::Full, None) => host(config, Full::beside(())),
-            (ProbeLevel::Full, _) => host(config, Full::new(bug)),
+            (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => host(config, ()),
+            (level, bug) => host(config, SimProbe::new(level, bug)),
         }
     }
 
@@ -141,14 +140,11 @@ trait Watch: Probe + Clone + 'static {
 
 impl Watch for () {}
 
-impl Watch for BugsOnly {}
-
-impl<B: Watch> Watch for Full<B> {
+impl Watch for SimProbe {
     fn facts(&mut self, into: &mut Vec<Fact>) {
-        let facts = self.drain();
         // Most steps have none.
-        if !facts.as_slice().is_empty() {
-            into.extend(facts.map(from_engine_fact));
+        if !self.facts.is_empty() {
+            into.extend(self.facts.drain(..).map(from_engine_fact));
         }
     }
 }

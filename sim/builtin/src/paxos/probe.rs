@@ -1,0 +1,48 @@
+//! The engine probe of a simulation.
+
+use synod_adapter::process::ProbeLevel;
+use synod_engine::bugs::Bug;
+use synod_engine::fact::Fact;
+use synod_engine::probe::{BugCount, BugsOnly, Probe};
+
+/// A probe whose [`ProbeLevel`] is chosen at run time.
+#[derive(Clone)]
+pub(super) struct SimProbe {
+    level: ProbeLevel,
+    bugs: BugsOnly,
+    /// The facts that the simulator has not taken yet.
+    pub facts: Vec<Fact>,
+}
+
+impl SimProbe {
+    pub const fn new(level: ProbeLevel, bug: Option<Bug>) -> Self {
+        Self {
+            level,
+            bugs: BugsOnly::new(bug),
+            facts: Vec::new(),
+        }
+    }
+}
+
+impl Probe for SimProbe {
+    #[inline]
+    fn contracts(&self) -> bool {
+        self.level == ProbeLevel::Full
+    }
+
+    #[inline]
+    fn fact(&mut self, fact: impl FnOnce() -> Fact) {
+        if self.level.tells_facts() {
+            self.facts.push(fact());
+        }
+    }
+
+    #[inline]
+    fn flip_with(&mut self, bug: Bug, correct: bool, buggy: impl FnOnce() -> bool) -> bool {
+        self.bugs.flip_with(bug, correct, buggy)
+    }
+
+    fn count(&self) -> BugCount {
+        self.bugs.count()
+    }
+}
