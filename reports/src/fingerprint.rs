@@ -1,6 +1,8 @@
 //! One name for failures that look alike: the check, the message without its particulars, and the
 //! panic site. 37 failing seeds read as 2 failures.
 
+mod reworded;
+
 use std::collections::BTreeSet;
 
 use xxhash_rust::xxh3::xxh3_64;
@@ -23,7 +25,8 @@ pub fn with_note(message: String, note: Option<String>) -> String {
 /// The fingerprint of a failure, fit for a folder's name: the check and eight hexadecimal digits.
 #[must_use]
 pub fn fingerprint(check: &str, message: &str) -> String {
-    let (text, site) = split_site(message);
+    let message = reworded::released_wording(message);
+    let (text, site) = split_site(&message);
     let key = format!(
         "{check}\n{}\n{}",
         normalise(text),
