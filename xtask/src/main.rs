@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+// Links the built-in engines and scenarios.
+use synod_sim as _;
 
 mod alone;
 mod bench;

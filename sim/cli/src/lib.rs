@@ -321,4 +321,13 @@ mod tests {
 #[cfg(test)]
 use synod_builtin as _;
 #[cfg(test)]
+synod_scenario::embedded::submit! {
+    BuildInfo {
+        commit: "unknown",
+        source_hash: "test",
+        built_from: "checkout",
+        package_folder: concat!(env!("CARGO_MANIFEST_DIR"), "/.."),
+    }
+}
+#[cfg(test)]
 synod_scenario::embed_workspace_scenarios!();

@@ -174,7 +174,7 @@ mod tests {
             "--ignored",
             "--exact",
             "--nocapture",
-            "sweep::hoarder::tests::worker",
+            "hoarder::tests::worker",
             AS_A_WORKER,
         ];
         let mut place = Place::Children(program, arguments.map(str::to_owned).to_vec());
