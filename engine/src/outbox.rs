@@ -3,6 +3,8 @@
 //! A promise leaves when the promise is durable; a vote is answered when its record is; a vote at a
 //! ballot above the durable promise is not even cast before the promise is.
 
+mod injected;
+
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 
@@ -98,12 +100,6 @@ impl Outbox {
     pub const fn append(&mut self) -> Lsn {
         self.appended = Lsn(self.appended.0 + 1);
         self.appended
-    }
-
-    /// Whether nothing was appended in this boot.
-    #[must_use]
-    pub fn is_untouched(&self) -> bool {
-        self.appended == Lsn(0)
     }
 
     /// The highest promise that is durable.

@@ -1,6 +1,8 @@
 //! Who decides. A replica has one [`Quorum`], and lends it to whichever role counts answers: no role keeps a
 //! copy, or knows how many make a majority.
 
+mod injected;
+
 use crate::ids::{NodeId, NodeSet};
 
 /// The members of a cluster, and which sets of them decide: any two of those share a member.
@@ -18,13 +20,6 @@ impl Quorum {
             members: (0..nodes).map(NodeId).collect(),
             size: usize::from(nodes) / 2 + 1,
         }
-    }
-
-    /// The same with one member less, which only a mutant takes for enough.
-    #[must_use]
-    pub(crate) const fn one_short(self) -> Self {
-        let size = self.size - 1;
-        Self { size, ..self }
     }
 
     /// Whether these decide. Who is no member counts for nothing.

@@ -15,12 +15,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Asks for chosen values that this node lacks.
     pub(super) fn fetch(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.learner.chosen_below();
-        let leads = self.elector.leads().is_some() && from < self.librarian.target();
-        let stays = self
-            .probe
-            .flip(Bug::LeaderBelowTruncationStays, false, leads);
         let peers = self.config.peers();
-        if !stays && let Some(source) = self.librarian.ask(now, peers.clone(), &mut self.probe) {
+        if !self.bug_leader_below_truncation_stays()
+            && let Some(source) = self.librarian.ask(now, peers.clone(), &mut self.probe)
+        {
             let question = self.snapshots.question(from, peers.count());
             fx.sends.push((To::One(source), question));
         }
@@ -35,21 +33,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     pub(super) fn on_catch_up(&mut self, from: NodeId, slot: Slot, fx: &mut Effects) {
         if slot < self.librarian.first() {
-            if self.probe.flip(Bug::GapBelowTruncationIgnored, true, false) {
+            if self.flip(Bug::GapBelowTruncationIgnored, true, false) {
                 self.offer_snapshot(from, fx);
             }
             return;
         }
         let mut values = self.librarian.page(slot, self.config.message_bytes);
-        let end = Slot(slot.0 + values.len() as u64);
-        let undecided = end == self.librarian.end() && self.acceptor.vote(end).is_some();
-        if self
-            .probe
-            .flip(Bug::RepairFromUndecidedCopy, false, undecided)
-        {
-            let votes = (end.0..).map_while(|slot| self.acceptor.vote(Slot(slot)));
-            values.extend(votes.map(|cast| cast.value.clone()));
-        }
+        self.bug_repair_from_undecided_copy(slot, &mut values);
         contract!(
             self.probe,
             PagesAreBounded,
@@ -84,9 +74,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let below = self.learner.chosen_below();
-        let late = first < below && below.since(first) < values.len() as u64;
-        let shifts = self.probe.flip(Bug::LateCatchUpReplyShifted, false, late);
-        let (mut slot, brought) = (if shifts { below } else { first }, values.len());
+        let brought = values.len();
+        let mut slot = self.bug_late_catch_up_reply_shifted(first, brought);
         for value in values {
             self.learn(now, slot, value, fx);
             slot = slot.next();
@@ -99,7 +88,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.advance(now, fx);
         // A second copy of an answer is none: the next question is under way.
         let news = awaited || self.learner.chosen_below() > below;
-        if self.probe.flip(Bug::QuestionsPileUp, news, true) {
+        if self.flip(Bug::QuestionsPileUp, news, true) {
             self.librarian.answered(from, chosen_below > slot);
         }
         self.fetch(now, fx);

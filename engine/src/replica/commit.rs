@@ -30,31 +30,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.librarian.hear_of(below, teller);
         let from = self.learner.chosen_below();
         if below <= from {
-            if self
-                .probe
-                .flip(Bug::CommitIndexRegresses, false, below < from)
-            {
-                self.learner.resume(below, &mut self.probe);
-            }
-            let again = below == from && below > Slot(0);
-            if self
-                .probe
-                .flip(Bug::CommitRedeliveryReapplies, false, again)
-            {
-                let last = Slot(below.0 - 1);
-                if let Some(value) = self.librarian.get(last).cloned() {
-                    self.apply(now, last, &value, fx);
-                }
-            }
+            self.bug_commit_index_regresses(below);
+            self.bug_commit_redelivery_reapplies(now, below, fx);
             return;
         }
-        let back = self.outbox.is_untouched() && self.acceptor.vote(from).is_none();
-        if self
-            .probe
-            .flip(Bug::CommitAssertOnRegressedPeer, false, back)
-        {
-            panic!("slots below {below} are chosen, and the log ends at {from}");
-        }
+        self.bug_commit_assert_on_regressed_peer(below);
         // Behind a slot that is missing votes pile up, and each message of the leader would look at all of them
         // again.
         let start = match self.looked_at {
@@ -62,18 +42,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             _ => from,
         };
         let mut known = std::mem::take(&mut self.known);
+        let probe = &mut self.probe;
         for (slot, cast) in self.acceptor.votes_from(start) {
-            if self
-                .probe
-                .flip(Bug::CommitBoundInclusive, slot >= below, slot > below)
-            {
+            if probe.flip(Bug::CommitBoundInclusive, slot >= below, slot > below) {
                 break;
             }
-            if self.probe.flip(
-                Bug::CommitAppliesStaleBallotEntry,
-                cast.ballot == ballot,
-                true,
-            ) {
+            let is_current = cast.ballot == ballot;
+            if probe.flip(Bug::CommitAppliesStaleBallotEntry, is_current, true) {
                 known.push((slot, cast.value.clone()));
             }
         }
@@ -114,25 +89,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if !self.is_news(slot, &value, fx) {
             return;
         }
-        let recorded = self
-            .acceptor
-            .vote(slot)
-            .is_some_and(|cast| cast.value == value);
-        let conflicting = !recorded && self.acceptor.vote(slot).is_some();
-        if !recorded && self.is_low_on_space() {
+        let accepted = self.acceptor.vote(slot);
+        let is_logged = accepted.is_some_and(|cast| cast.value == value);
+        let is_logged = self.bug_learned_value_only_in_memory(slot, is_logged);
+        if !is_logged && self.is_low_on_space() {
             self.unlogged_below = self.unlogged_below.max(slot.next());
-        } else if !self.probe.flip(
-            Bug::LearnedValueOnlyInMemory,
-            recorded,
-            recorded || conflicting,
-        ) {
-            self.record(
-                Record::Learned {
-                    slot,
-                    value: value.clone(),
-                },
-                fx,
-            );
+        } else if !is_logged {
+            let value = value.clone();
+            self.record(Record::Learned { slot, value }, fx);
         }
         // Another value than the one that this leader proposed: a higher ballot overruled it. It
         // must say no more what is chosen, since its followers take what they voted for at its
@@ -142,17 +106,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .proposal(slot)
             .is_some_and(|proposal| *proposal != value);
         self.learner.choose(slot, value, &mut self.probe);
-        let foreign = self.proposer.proposal(slot).is_none();
-        if self
-            .probe
-            .flip(Bug::LearnedSlotKeepsItsPlace, true, foreign)
-        {
+        if !self.bug_learned_slot_keeps_its_place(slot) {
             self.proposer.settle(slot, now);
         }
-        if self
-            .probe
-            .flip(Bug::OverruledLeaderGoesOn, overruled, false)
-        {
+        if self.flip(Bug::OverruledLeaderGoesOn, overruled, false) {
             self.step_down(now, fx);
         }
         contract!(
@@ -167,15 +124,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn advance(&mut self, now: Mono, fx: &mut Effects) {
         let before = self.learner.chosen_below();
         while let Some((slot, value)) = self.learner.release(&mut self.probe) {
-            while self.librarian.end() < slot {
-                self.librarian
-                    .push(self.librarian.end(), Value::noop(), &mut self.probe);
-            }
+            self.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
             let is_due = self.count_for_snapshot(&value);
             self.librarian.push(slot, value, &mut self.probe);
-            let spares = is_due && self.elector.leads().is_some();
-            if is_due && !self.probe.flip(Bug::LeaderTakesNoSnapshots, false, spares) {
+            if is_due && !self.bug_leader_takes_no_snapshots() {
                 self.take_snapshot(fx);
             }
             contract!(
@@ -219,22 +172,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             fx.halt = Some(Halt::Foreign);
             return;
         }
-        if value.is_noop()
-            && self
-                .probe
-                .flip(Bug::NoopConsumesReply, false, !self.desk.is_empty())
-        {
-            self.answer_oldest(slot, fx);
-        }
-        let batch = (0..=u16::MAX).zip(commands(value));
-        let turned = self.executor.is_salted();
-        if self.probe.flip(Bug::HashOrderLeaks, false, turned) {
-            let batch: Vec<_> = batch.collect();
-            for (index, command) in batch.into_iter().rev() {
-                self.execute(Place { slot, index }, command, fx);
-            }
-        } else {
-            for (index, command) in batch {
+        self.bug_noop_consumes_reply(slot, value, fx);
+        if !self.bug_hash_order_leaks(slot, value, fx) {
+            for (index, command) in (0..=u16::MAX).zip(commands(value)) {
                 self.execute(Place { slot, index }, command, fx);
             }
         }
@@ -246,7 +186,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         });
     }
 
-    fn execute(&mut self, place: Place, command: Command<'_>, fx: &mut Effects) {
+    pub(super) fn execute(&mut self, place: Place, command: Command<'_>, fx: &mut Effects) {
         let ended = self.executor.apply(place, command, &mut self.probe);
         let (nonce, origin) = match command {
             Command::Register { nonce, origin } => (nonce, origin),
@@ -261,13 +201,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if (origin.node, origin.incarnation) == (self.config.node, self.incarnation) {
             return self.answer(key, ended, fx);
         }
-        // It came in elsewhere, or before a crash.
-        let stranger = || self.desk.with_nonce_of(key);
-        let any = || stranger().is_some();
-        if self.probe.flip_with(Bug::OneNonceOneSession, false, any)
-            && let Some(stranger) = stranger()
-        {
-            self.answer(stranger, ended, fx);
-        }
+        // Another replica or an earlier incarnation took this registration, so no client waits here.
+        self.bug_one_nonce_one_session(key, ended, fx);
     }
 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeSet, VecDeque};
 
 use synod_port::files::Bytes;
 
-use crate::bugs::Bug;
 use crate::hash::Table;
 use crate::ids::{Ballot, ClientAddr, NodeSet, SessionId, Slot};
 use crate::message::RequestId;
@@ -32,14 +31,10 @@ impl Key {
 /// Who waits for the reply to a command, and at which ballot it was taken in.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Desk {
-    waiting: Table<Key, (ClientAddr, Ballot)>,
+    pub(super) waiting: Table<Key, (ClientAddr, Ballot)>,
 }
 
 impl Desk {
-    pub(super) fn is_empty(&self) -> bool {
-        self.waiting.is_empty()
-    }
-
     /// The request is answered, or refused: says to whom, if anybody waits for it.
     pub(super) fn leave(&mut self, key: Key) -> Option<ClientAddr> {
         // Everybody applies commands, and clients wait at a leader alone.
@@ -47,12 +42,6 @@ impl Desk {
             return None;
         }
         self.waiting.remove(&key).map(|(from, _)| from)
-    }
-
-    /// A request that waits with the nonce of this one, which only a mutant takes for the same.
-    pub(super) fn with_nonce_of(&self, key: Key) -> Option<Key> {
-        let waiting = self.waiting.keys().copied();
-        waiting.filter(|found| found.id == key.id).min()
     }
 
     /// How many were taken in at this ballot, and wait.
@@ -87,21 +76,9 @@ impl Desk {
         ballots.collect::<BTreeSet<_>>().len()
     }
 
-    /// The first in order of the keys, which only a mutant asks for.
-    pub(super) fn first(&self) -> Option<Key> {
-        self.waiting.keys().copied().min()
-    }
-
     /// Forgets who was taken in before this ballot: they have long asked elsewhere.
     pub(super) fn forget_before(&mut self, ballot: Ballot) {
         self.waiting.retain(|_, (_, taken)| *taken >= ballot);
-    }
-
-    /// Everybody who waits, in order of the keys, and nobody any more.
-    pub(super) fn drain(&mut self) -> impl Iterator<Item = (RequestId, ClientAddr)> + use<> {
-        let mut waiting: Vec<_> = self.waiting.drain().collect();
-        waiting.sort_unstable();
-        waiting.into_iter().map(|(key, (from, _))| (key.id, from))
     }
 
     /// A client asks. Says at which ballot the request was taken in before, if it waits already.
@@ -150,8 +127,7 @@ impl Reads {
             self.confirmed < self.round && self.queue.iter().any(|read| read.round <= self.round);
         if !pending {
             self.round += 1;
-            let none = self.answers.is_empty();
-            if probe.flip(Bug::ReadAcksOfEarlierRound, true, none) {
+            if !self.bug_read_acks_of_earlier_round(probe) {
                 self.answers = NodeSet::default();
             }
         }

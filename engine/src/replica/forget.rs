@@ -18,8 +18,6 @@ use crate::ids::{NodeId, Slot};
 use crate::io::Halt;
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::record::Record;
-use crate::roles::acceptor::Acceptor;
 use crate::roles::executor::Executor;
 use crate::snapshot::{Name, Part, Snapshot};
 use crate::state_machine::StateMachine;
@@ -85,14 +83,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// between them. At its end the log says as much as the snapshot does: if that is damaged one day, the one
     /// before and the log make up for it.
     pub(super) fn write_down(&mut self, fx: &mut Effects) {
-        let (most, executor) = (self.config.message_bytes as usize, &self.executor);
-        let Some(frozen) = &mut self.frozen else {
-            return;
-        };
-        let went_on = || !frozen.is_where(executor);
-        if self.probe.flip_with(Bug::UnfrozenSnapshot, false, went_on) {
-            frozen.thaw(executor);
-        }
+        self.bug_unfrozen_snapshot();
+        let most = self.config.message_bytes as usize;
         let Some(frozen) = self.frozen.take_if(|frozen| frozen.write(most)) else {
             return;
         };
@@ -144,10 +136,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         };
         let chosen = self.learner.chosen_below();
-        let old = self
-            .probe
-            .flip(Bug::InstallOlderSnapshot, false, below < chosen);
-        if below > chosen || old {
+        if self.flip(Bug::InstallOlderSnapshot, below > chosen, below != chosen) {
             self.install(now, &saved.snapshot, fx);
         } else if self.logged_chosen < below && self.has_unlogged_values() {
             self.log_installed(below, fx);
@@ -162,14 +151,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     pub(super) fn keep(&mut self, snapshot: Snapshot) {
         let kept_from = self.snapshots.keep(snapshot);
-        // The mutant spares a snapshot that somebody fetches, and not the values that follow it.
-        let unspared = self.snapshots.durable.iter().nth_back(1);
-        let unspared = unspared.map_or(kept_from, |held| held.name.below);
-        let early = self
-            .probe
-            .flip(Bug::SnapshotRestartLoop, false, unspared > kept_from);
-        self.librarian
-            .forget_below(if early { unspared } else { kept_from });
+        let kept_from = self.bug_snapshot_restart_loop(kept_from);
+        self.librarian.forget_below(kept_from);
     }
 
     /// Goes on from a snapshot of a peer.
@@ -198,9 +181,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.learner.skip_to(below, &mut self.probe);
         self.librarian.restart(below);
         self.acceptor.forget_below(below, &mut self.probe);
-        if self.probe.flip(Bug::InstallResetsPromise, false, true) {
-            self.acceptor = Acceptor::default();
-        }
+        self.bug_install_resets_promise();
         self.log_installed(below, fx);
         let state = self.executor.digest();
         self.probe.fact(|| Fact::Installed { below, state });
@@ -290,10 +271,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let download = &mut self.snapshots.download;
         let other = download.as_ref().filter(|known| known.name != name);
         let in_vain = other.is_some_and(|known| known.is_in_vain(peers));
-        if self
-            .probe
-            .flip(Bug::SnapshotPartsMixed, other.is_some(), false)
-        {
+        let is_other = other.is_some();
+        if self.probe.flip(Bug::SnapshotPartsMixed, is_other, false) {
             // Only who is asked at present can say that it has no more of the one that was begun. Once all were
             // asked in vain, perhaps because their answers come later than the next question, anybody can.
             if at > 0 || (!in_vain && self.librarian.source() != Some(from)) {
@@ -343,17 +322,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let snapshot = Snapshot::new(below, std::mem::take(&mut begun.bytes));
         *download = None;
         let sound = snapshot.sum == sum;
-        if self.probe.flip(Bug::SnapshotPartsMixed, sound, true) {
+        if self.flip(Bug::SnapshotPartsMixed, sound, true) {
             if self.load(&snapshot.state).is_err() {
                 // It is what the peer has. A newer state machine may have written it.
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
             }
-            if self.probe.flip(Bug::CrashMidInstall, false, true) {
-                self.outbox.append();
-                let (slot, end) = (below, below);
-                fx.records.push(Record::ChosenBelow { slot, end });
-            }
+            self.bug_crash_mid_install(below, fx);
             if self.lost.is_some() {
                 self.install(now, &snapshot, fx);
                 self.keep(snapshot);

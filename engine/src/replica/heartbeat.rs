@@ -33,11 +33,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 .all(|its| its <= confirmed || its >= round),
             "round {round} begins, and a read waits for an earlier one that is not confirmed"
         );
-        let (below, end) = (self.learner.chosen_below(), self.learner.chosen_end());
-        let over = self
-            .probe
-            .flip(Bug::CommitPointOverHole, false, end > below);
-        let chosen_below = if over { end } else { below };
+        let chosen_below = self.learner.chosen_below();
+        let chosen_below = self.bug_commit_point_over_hole(chosen_below);
         fx.sends.push((
             To::Peers,
             Message::Heartbeat {
@@ -61,15 +58,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     ) {
         self.seen = self.seen.max(ballot);
         let promised = self.acceptor.promised();
-        let deposed = self.probe.flip(
-            Bug::HeartbeatComparesRoundOnly,
-            ballot < promised,
-            ballot.round < promised.round,
-        );
-        let calm = deposed && !self.strives();
-        if self.probe.flip(Bug::TimerResetByDeposedLeader, false, calm) {
-            self.elector.on_leader(ballot, now, &mut self.probe);
-        }
+        let deposed = ballot < promised;
+        let deposed = self.bug_heartbeat_compares_round_only(ballot, deposed);
+        self.bug_timer_reset_by_deposed_leader(now, ballot, deposed);
         if deposed {
             fx.sends
                 .push((To::One(from), Message::Reject { ballot, promised }));
@@ -79,7 +70,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         // Who cannot vote is no reason to go on leading: during a repair for what is still open, and without a
         // disk for anything.
         let hangs = self.disk_hangs(now, WITNESS_PATIENCE);
-        let hangs = self.probe.flip(Bug::HungWitnessCounts, hangs, false);
+        let hangs = self.flip(Bug::HungWitnessCounts, hangs, false);
         if !hangs && (self.lost.is_none() || chosen_below >= reported_below) {
             self.answer_round(now, ballot, round, fx);
         }
@@ -93,7 +84,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.elector.is_silent(now)
             && self.lost.is_none()
             && !self.disk_hangs(now, WITNESS_PATIENCE)
-            && self.probe.flip(Bug::SilentUntilSynced, true, false)
+            && self.flip(Bug::SilentUntilSynced, true, false)
         {
             self.answer_round(now, ballot, NO_ROUND, fx);
         }
@@ -120,8 +111,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         let leads = self.elector.leads();
-        let (own, any) = (leads == Some(ballot), leads.is_some());
-        if self.probe.flip(Bug::AnswerOfAnyLeadership, own, any) {
+        let is_current = leads == Some(ballot);
+        if self.flip(Bug::AnswerOfAnyLeadership, is_current, leads.is_some()) {
             self.elector.on_answer(from, now);
             let led = self.led;
             contract!(

@@ -15,6 +15,7 @@ mod credible;
 mod desk;
 mod forget;
 mod heartbeat;
+mod injected;
 mod lemmas;
 mod lost;
 mod low_space;
@@ -51,7 +52,7 @@ use crate::roles::learner::Learner;
 use crate::roles::librarian::Librarian;
 use crate::roles::proposer::{Page, Phase, Proposer};
 use crate::state_machine::StateMachine;
-use crate::time::{Mono, Now, Span, earlier};
+use crate::time::{Mono, Now, earlier};
 use admission::Admission;
 use desk::{Desk, Reads};
 use lost::Lost;
@@ -149,13 +150,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         now: Now,
     ) -> Self {
         let mut dice = Dice::new(entropy);
-        let salt = dice.between(Span(0), Span(u64::MAX - 1)).0;
+        let salt = injected::draw_salt(&mut dice);
         let (me, nodes) = (config.node, config.nodes);
-        let even = nodes % 2 == 0;
-        let half = probe.flip(Bug::HalfIsAQuorum, false, even);
         let quorum = Quorum::majority(nodes);
+        let quorum = quorum.bug_half_is_a_quorum(&mut probe);
         Self {
-            quorum: if half { quorum.one_short() } else { quorum },
+            quorum,
             acceptor: Acceptor::default(),
             proposer: Proposer::new(&config, recovered.incarnation),
             learner: Learner::new(Slot(0)),
@@ -287,17 +287,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// The time that was asked for has come; being early does no harm.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Effects) {
         let now = now.mono;
-        let promised = self.acceptor.promised();
         let next = self.next_ballot();
-        let reusable = promised.node == self.config.node && self.elector.is_fresh();
-        let reuses = self.probe.flip(
-            Bug::BallotReuseAfterRestart,
-            false,
-            reusable && self.seen == promised && promised > Ballot::ZERO,
-        );
-        let next = if reuses { promised } else { next };
+        let next = self.bug_ballot_reuse_after_restart(next);
         let waits = self.awaits_promises(now);
-        let waits = self.probe.flip(Bug::SlowPromiseNotAwaited, waits, false);
+        let waits = self.flip(Bug::SlowPromiseNotAwaited, waits, false);
         match self
             .elector
             .on_deadline(now, next, waits, &self.quorum, &mut self.probe)
@@ -309,9 +302,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         // Followers hear it and are well, so nobody else would ever relieve it.
         let hinders = self.elector.leads().is_some() && self.hinders(now);
-        if self.probe.flip(Bug::HungDiskKeepsLeader, hinders, false)
-            || self.leads_without_space(now)
-        {
+        if self.flip(Bug::HungDiskKeepsLeader, hinders, false) || self.leads_without_space(now) {
             self.resign(now, fx);
         }
         if self.elector.leads().is_some() && now >= self.heartbeat_at {
@@ -454,8 +445,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let chosen = |slot| self.learner.is_chosen(slot);
         let overtaken = self.outbox.cast_meanwhile().any(chosen);
-        self.probe
-            .flip(Bug::SlowDisksDeposeLeaders, overtaken, true)
+        self.flip(Bug::SlowDisksDeposeLeaders, overtaken, true)
             || self.disk_hangs(now, WITNESS_PATIENCE)
     }
 

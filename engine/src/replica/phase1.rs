@@ -3,7 +3,7 @@
 use super::credible::end_page_within_span;
 use super::desk::Key;
 use super::{Replica, WITNESS_PATIENCE};
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::contract;
 use crate::effects::{Effects, To};
 use crate::fact::Fact;
@@ -19,15 +19,12 @@ use crate::time::{Mono, Span};
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Patience is over: asks whether a campaign at this ballot could succeed.
     pub(super) fn canvass(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        self.abandon(now, fx);
+        self.abandon(fx);
         fx.sends.push((To::Peers, Message::Canvass { ballot }));
         let alone = self
             .quorum
             .is_reached(NodeSet::from_iter([self.config.node]));
-        if self
-            .probe
-            .flip(Bug::DeafCandidateDeposesForever, alone, true)
-        {
+        if self.flip(Bug::DeafCandidateDeposesForever, alone, true) {
             self.campaign(now, ballot, fx);
         }
     }
@@ -85,10 +82,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Somebody has promised this ballot, or wants to lead it: the next campaign is above it.
     fn learn_of(&mut self, ballot: Ballot) {
-        if self
-            .probe
-            .flip(Bug::RefusalTeachesNoBallot, ballot > self.seen, false)
-        {
+        if self.flip(Bug::RefusalTeachesNoBallot, ballot > self.seen, false) {
             self.seen = ballot;
         }
     }
@@ -100,13 +94,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.lost.is_some() {
             return;
         }
-        let promised = self.acceptor.promised();
-        if self.probe.flip(
-            Bug::BallotReuseAfterRestart,
-            ballot <= promised,
-            ballot < promised,
-        ) || !self.acceptor.on_prepare(ballot, &mut self.probe)
-        {
+        let is_used = ballot <= self.acceptor.promised();
+        let is_used = self.bug_ballot_reuse_is_allowed(ballot, is_used);
+        if is_used || !self.acceptor.on_prepare(ballot, &mut self.probe) {
             return;
         }
         self.seen = self.seen.max(ballot);
@@ -154,44 +144,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 
     fn recover_votes(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        let below = self.learner.chosen_below();
-        let heard = self.librarian.target();
-        let skips = self
-            .probe
-            .flip(Bug::Phase1SkipsHeardPrefix, false, heard > below);
-        let from = if skips { heard } else { below };
-        let entitled = self.led.is_some();
-        if self.probe.flip(Bug::SkipPhase1IfWasLeader, false, entitled) {
-            let next = self
-                .acceptor
-                .votes_from(from)
-                .last()
-                .map_or(from, |(slot, _)| slot.next());
-            self.proposer.usurp(ballot, next);
-            self.take_over(now, ballot, fx);
-            return;
-        }
+        let from = self.learner.chosen_below();
+        let from = self.bug_phase1_skips_heard_prefix(from);
+        return_if!(self.bug_skip_phase1_if_was_leader(now, ballot, from, fx));
         self.proposer.recover(ballot, from, now);
         fx.sends
             .push((To::Peers, Message::Prepare { ballot, from }));
         let (mut votes, _) = self.votes_page(from, u64::MAX);
-        if self
-            .probe
-            .flip(Bug::CandidateSkipsOwnVotes, false, !votes.is_empty())
-        {
-            votes.clear();
-        }
-        self.on_promise(
-            now,
-            self.config.node,
-            ballot,
-            Page {
-                from,
-                votes,
-                next: None,
-            },
-            fx,
-        );
+        self.bug_candidate_skips_own_votes(&mut votes);
+        let next = None;
+        let page = Page { from, votes, next };
+        self.on_promise(now, self.config.node, ballot, page, fx);
     }
 
     pub(super) fn on_prepare(
@@ -207,21 +170,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let forgotten = slot < self.librarian.first();
-        if self
-            .probe
-            .flip(Bug::ForgottenSlotsAreEmpty, forgotten, false)
-        {
+        if self.flip(Bug::ForgottenSlotsAreEmpty, forgotten, false) {
             // It cannot be told of all that was voted for, and has to catch up first.
             return self.tell_chosen(from, slot, fx);
         }
         let before = self.acceptor.promised();
-        let lags = slot < self.learner.chosen_below();
-        if self
-            .probe
-            .flip(Bug::ConstrainedElectionRefused, false, lags)
-        {
-            return;
-        }
+        return_if!(self.bug_constrained_election_refused(slot));
         if !self.acceptor.on_prepare(ballot, &mut self.probe) {
             fx.sends.push((
                 To::One(from),
@@ -277,10 +231,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let below = self.learner.chosen_below();
         let mut left = bytes;
         let mut page: Vec<Vote> = Vec::new();
-        let empty = self
-            .probe
-            .flip(Bug::TruncatedPrefixReadAsEmpty, false, from < below);
-        let first = if empty { below } else { from };
+        let first = self.bug_truncated_prefix_read_as_empty(from);
         let chosen = (first.0..below.0).map(Slot).filter_map(|slot| {
             let value = self.librarian.get(slot)?.clone();
             Some(Vote {
@@ -311,13 +262,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         for vote in chosen.chain(open) {
             let size = vote.value.0.len() as u64 + 32;
             if !page.is_empty() && size > left {
-                let skips = self.probe.flip(Bug::PromisePageSkipsBoundary, false, true);
-                next = Some(Slot(vote.slot.0 + u64::from(skips)));
+                next = Some(vote.slot);
                 break;
             }
             left = left.saturating_sub(size);
             page.push(vote);
         }
+        let next = self.bug_promise_page_skips_boundary(next);
         let within = |vote: &Vote| vote.chosen || vote.ballot <= promised;
         contract!(
             self.probe,
@@ -325,26 +276,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             page.iter().all(within),
             "reports a vote above its promise {promised}"
         );
-        let in_flight = |vote: &Vote| {
-            let cast = self.acceptor.vote(vote.slot);
-            !vote.chosen && cast.is_some_and(|cast| !self.outbox.has_record(cast.lsn))
-        };
-        let any = || page.iter().any(in_flight);
-        if self
-            .probe
-            .flip_with(Bug::PromiseOmitsVotesInFlight, false, any)
-        {
-            page.retain(|vote| !in_flight(vote));
-        }
-        for vote in &mut page {
-            if self.probe.flip(
-                Bug::PromiseReportsPromisedAsAccepted,
-                false,
-                !vote.chosen && vote.ballot != promised,
-            ) {
-                vote.ballot = promised;
-            }
-        }
+        self.bug_promise_omits_votes_in_flight(&mut page);
+        self.bug_promise_reports_promised_as_accepted(&mut page);
         (page, next)
     }
 
@@ -379,11 +312,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let Stand::Campaigning(ballot) = self.elector.stand() else {
             return;
         };
-        let (below, heard) = (self.learner.chosen_below(), self.librarian.target());
-        let skips = self
-            .probe
-            .flip(Bug::PagesSkipWhatIsFetched, false, heard > below);
-        let known = if skips { heard } else { below };
+        let (known, heard) = (self.learner.chosen_below(), self.librarian.target());
+        let known = self.bug_pages_skip_what_is_fetched(known);
         for (peer, from) in self.proposer.next_pages(now, known, heard) {
             self.elector.on_progress(now, from < heard, &mut self.probe);
             fx.sends
@@ -440,28 +370,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if mine != Some(ballot) || promised <= ballot {
             return;
         }
-        if self.elector.leads().is_some() && self.probe.flip(Bug::CommitOnNack, false, true) {
-            let end = self.proposer.next().unwrap_or_default();
-            let open: Vec<Slot> = (self.learner.chosen_below().0..end.0).map(Slot).collect();
-            self.on_accepted(now, from, ballot, &open, fx);
-        }
-        if self.elector.leads().is_some()
-            && self.probe.flip(Bug::TimerResetByDeposedLeader, false, true)
-        {
-            // The mutant takes a refusal for an answer like any other, and goes on speaking.
-            self.elector.on_answer(from, now);
-            return;
-        }
-        if self.elector.leads().is_some()
-            && self.probe.flip(Bug::RetryTimerBumpsBallot, false, true)
-        {
-            let bumped = promised.next_for(self.config.node);
-            let next = self.proposer.next().unwrap_or_default();
-            self.proposer.usurp(bumped, next);
-            self.elector.lead(bumped, now, &mut self.probe);
-            self.learner.lead(bumped, &mut self.probe);
-            return;
-        }
+        self.bug_commit_on_nack(now, from, ballot, fx);
+        return_if!(self.bug_deposed_leader_ignores_reject(now, from));
+        return_if!(self.bug_retry_timer_bumps_ballot(now, promised));
         self.resign(now, fx);
     }
 
@@ -485,13 +396,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if !self.strives() {
             return;
         }
-        self.abandon(now, fx);
+        self.abandon(fx);
         self.elector.step_down(now, &mut self.probe);
     }
 
     /// Drops what only a proposer has: clients whose commands were never proposed are told; the
     /// others may still be answered.
-    fn abandon(&mut self, _: Mono, fx: &mut Effects) {
+    fn abandon(&mut self, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
             self.probe.fact(|| Fact::SteppedDown(ballot));
         }
@@ -502,19 +413,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.refuse(from, command.id, fx);
             }
         }
-        let none = self.reads.queue.is_empty();
-        if self.probe.flip(Bug::ReadsSurviveStepDown, true, none) {
+        if !self.bug_reads_survive_step_down() {
             for read in self.reads.drain() {
                 self.refuse(read.from, read.id, fx);
             }
         }
-        if self
-            .probe
-            .flip(Bug::DefiniteFailOnStepdown, false, !self.desk.is_empty())
-        {
-            for (id, from) in self.desk.drain() {
-                self.refuse(from, id, fx);
-            }
-        }
+        self.bug_definite_fail_on_stepdown(fx);
     }
 }

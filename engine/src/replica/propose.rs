@@ -47,9 +47,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "proposes in slot {slot} at {ballot}, and its own vote is at {}",
             OrNothing(cast)
         );
-        if self.probe.flip(Bug::LeaderSelfAckBeforeFsync, false, true) {
-            self.count_vote(now, me, ballot, slot);
-        }
+        self.bug_leader_self_ack_before_fsync(now, ballot, slot);
     }
 
     pub(super) fn on_accepted(
@@ -63,16 +61,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.elector.leads() == Some(ballot) {
             self.elector.on_answer(from, now);
         }
-        let run = match slots {
-            [first, .., last] => first.0..last.0 + 1,
-            _ => 0..0,
-        };
-        let gapped = run.end - run.start > slots.len() as u64;
-        if self.probe.flip(Bug::AckRunFillsGaps, false, gapped) {
-            for slot in run.map(Slot) {
-                self.count_vote(now, from, ballot, slot);
-            }
-        }
+        self.bug_ack_run_fills_gaps(now, from, ballot, slots);
         for slot in slots {
             self.count_vote(now, from, ballot, *slot);
         }
@@ -116,15 +105,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         for (slot, value) in self.proposer.overdue(now, &mut self.probe) {
             let voters = self.learner.voters(slot);
             let laggards = self.config.peers().filter(|peer| !voters.contains(*peer));
-            for (nth, peer) in laggards.enumerate() {
-                if self
-                    .probe
-                    .flip(Bug::RetransmitToFirstLaggard, false, nth > 0)
-                {
-                    break;
-                }
+            let laggards = self.bug_retransmit_to_first_laggard(laggards);
+            for peer in laggards {
                 let is_lost = self.proposer.sends_again(slot, peer);
-                if !self.probe.flip(Bug::OverdueIsLost, is_lost, true) {
+                if !self.flip(Bug::OverdueIsLost, is_lost, true) {
                     continue;
                 }
                 fx.sends.push((

@@ -67,9 +67,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             chosen_below: if lost_is_chosen { held } else { hint },
             torn,
         });
-        let repairs = self
-            .probe
-            .flip(Bug::LostVotesAreNone, lost.is_some(), false);
+        let repairs = self.flip(Bug::LostVotesAreNone, lost.is_some(), false);
         if repairs {
             let is_chosen = lost_is_chosen;
             self.probe.fact(|| Fact::Repairs { is_chosen });
@@ -78,16 +76,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             let (below, state) = (start, self.executor.digest());
             self.probe.fact(|| Fact::Installed { below, state });
         }
-        // Where the log was cut and no snapshot is left, the mutant begins with nothing.
-        let first = prefix.first().map_or(start, |(first, _)| first);
-        if self
-            .probe
-            .flip(Bug::CorruptSnapshotMeansEmpty, false, first > start)
-        {
-            for slot in (start.0..first.0).map(Slot) {
-                prefix.insert(slot, Value::noop());
-            }
-        }
+        self.bug_corrupt_snapshot_means_empty(start, &mut prefix);
         let mut next = start;
         while prefix.first().is_some_and(|(slot, _)| slot == next)
             && let Some((slot, value)) = prefix.pop_first()
@@ -177,9 +166,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 Record::Vote { slot, value, .. } | Record::Learned { slot, value }
                     if slot < hint =>
                 {
-                    let known = prefix.get(slot);
-                    let differs = known.is_some_and(|known| *known != value);
-                    if !self.probe.flip(Bug::ReplayKeepsFirstRecord, false, differs) {
+                    if !self.bug_replay_keeps_first_record(&prefix, slot, &value) {
                         prefix.insert(slot, value);
                     }
                 }
@@ -235,7 +222,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// the disk. The log says so before it says more, for without that snapshot nothing else would.
     fn log_start(&mut self, start: Slot, logged: Slot, fx: &mut Effects) {
         let alone = self.config.nodes == 1;
-        if logged < start && !alone && self.probe.flip(Bug::StartsWithoutAWord, true, false) {
+        if logged < start && !alone && self.flip(Bug::StartsWithoutAWord, true, false) {
             self.outbox.append();
             fx.records.push(Record::Installed { slot: start });
         }

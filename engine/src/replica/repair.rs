@@ -33,7 +33,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn begin_repair(&mut self, chosen: Option<Slot>, fx: &mut Effects) {
         let is_open =
             self.acceptor.end().max(self.learner.chosen_end()) > self.learner.chosen_below();
-        let rewrites = self.probe.flip(Bug::OpenVotesGoWithTheLog, is_open, false);
+        let rewrites = self.flip(Bug::OpenVotesGoWithTheLog, is_open, false);
         let last = rewrites.then(|| self.rewrite(fx)).flatten();
         self.lost = Some(Lost {
             at_most: self.acceptor.promised(),
@@ -51,12 +51,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         };
         let counted = ballot <= *at_most;
-        if self
-            .probe
-            .flip(Bug::RepairedByTheSameLeader, counted, false)
-        {
+        let probe = &mut self.probe;
+        if probe.flip(Bug::RepairedByTheSameLeader, counted, false) {
             let unbound = bound.is_none();
-            if self.probe.flip(Bug::RepairDeposesNobody, unbound, false) {
+            if probe.flip(Bug::RepairDeposesNobody, unbound, false) {
                 self.depose(fx);
             }
             return;
@@ -83,9 +81,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if !self.outbox.has_record(rewritten) {
             return;
         }
-        let below = self.executor.applied_below();
-        let (knows, nearly) = (below >= end, below.next() >= end);
-        if self.probe.flip(Bug::RepairEndsOneEarly, knows, nearly) && !self.awaits_snapshot() {
+        let is_caught_up = self.executor.applied_below() >= end;
+        let is_caught_up = self.bug_repair_ends_one_early(end, is_caught_up);
+        if is_caught_up && !self.awaits_snapshot() {
             self.freeze(fx);
         }
     }

@@ -7,7 +7,7 @@ use super::desk::{Key, Read};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::effects::Effects;
-use crate::ids::{Ballot, ClientAddr, NodeId, Origin, Place, SessionId, Slot};
+use crate::ids::{Ballot, ClientAddr, NodeId, Origin, Place, SessionId};
 use crate::message::{Outcome, Reply, Request, RequestId};
 use crate::probe::Probe;
 use crate::roles::executor::Ending;
@@ -83,10 +83,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let taken = self.desk.wait(Key::of(id, from), from, ballot);
         let under_way = taken == Some(ballot);
-        if self
-            .probe
-            .flip(Bug::RetryThoughtUnderWay, under_way, taken.is_some())
-        {
+        if self.flip(Bug::RetryThoughtUnderWay, under_way, taken.is_some()) {
             return;
         }
         if self.crowds_out(now, ballot, from, id) {
@@ -94,7 +91,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return busy(from, id, fx);
         }
         if let Err(command) = self.proposer.enqueue(command) {
-            if self.probe.flip(Bug::BusyRequestStaysOnDesk, true, false) {
+            if self.flip(Bug::BusyRequestStaysOnDesk, true, false) {
                 self.desk.leave(Key::of(command.id, command.from));
             }
             return busy(from, command.id, fx);
@@ -121,7 +118,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let applied = self.executor.applied_below();
         let grace = self.config.election_max;
         let keeps = self.admission.keeps(opened, applied, now, grace);
-        self.probe.flip(Bug::UnusedSessionEvicted, keeps, false)
+        self.flip(Bug::UnusedSessionEvicted, keeps, false)
     }
 
     /// A read sees everything that was chosen before it came, and is answered once a round that
@@ -145,15 +142,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.reads.queue.len() >= self.config.queue {
             return busy(from, id, fx);
         }
-        let known = self.learner.chosen_below();
-        let early = self
-            .probe
-            .flip(Bug::ReadBeforeRecoveryCommits, false, known < recovered_end);
-        let below = if early {
-            known
-        } else {
-            known.max(recovered_end)
-        };
+        let below = self.learner.chosen_below().max(recovered_end);
+        let below = self.bug_read_before_recovery_commits(below);
         contract!(
             self.probe,
             ReadIndexCoversRecovery,
@@ -161,15 +151,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "a read below {below}, and phase 1 reported up to {recovered_end}"
         );
         let idle = self.reads.confirmed == self.reads.round;
-        let earlier = self.probe.flip(Bug::ReadIndexAfterConfirm, false, !idle);
-        let fresh = self.elector.hears_quorum(now, &self.quorum);
-        let leased = self.probe.flip(Bug::ReadLeaseFromAckReceipt, false, fresh);
-        let round = if leased {
-            self.reads.confirmed
-        } else {
-            self.reads.round + u64::from(!earlier)
-        };
         let begun = self.reads.round;
+        let round = begun + 1;
+        let round = self.bug_read_index_after_confirm(round);
+        let round = self.bug_read_lease_from_ack_receipt(now, round);
         contract!(
             self.probe,
             ReadsWaitForALaterRound,
@@ -183,7 +168,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             below,
             round,
         });
-        if idle && !leased {
+        if idle && round > self.reads.confirmed {
             self.heartbeat(now, fx);
         }
         self.serve_reads(fx);
@@ -192,21 +177,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// A node answered a confirmation round.
     pub(super) fn confirm(&mut self, node: NodeId, round: u64, fx: &mut Effects) {
         let current = self.reads.round;
-        let other = self.probe.flip(
-            Bug::ReadConfirmedByLateAnswer,
-            round != current,
-            round > current,
-        );
-        if other || current == self.reads.confirmed {
+        let is_stale = round != current;
+        let is_stale = self.bug_read_confirmed_by_late_answer(round, is_stale);
+        if is_stale || current == self.reads.confirmed {
             return;
         }
-        let again = !self.reads.answers.insert(node) && node != self.config.node;
-        let twice = self
-            .probe
-            .flip(Bug::ReadConfirmedByOnePeerTwice, false, again);
+        let is_new = self.reads.answers.insert(node);
         let (round, answers) = (current, self.reads.answers);
-        let counted_twice = twice && answers.len() + 1 >= self.quorum.size();
-        if !self.quorum.is_reached(answers) && !counted_twice {
+        let is_quorum = self.quorum.is_reached(answers);
+        let is_quorum = self.bug_read_confirmed_by_one_peer_twice(node, is_new, is_quorum);
+        if !is_quorum {
             return;
         }
         contract!(
@@ -229,9 +209,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let below = self.executor.applied_below();
         let mut bytes = 0;
         while let Some(read) = self.reads.queue.front() {
-            let applied = self
-                .probe
-                .flip(Bug::ReadIgnoresApplyLag, below >= read.below, true);
+            let applied = below >= read.below;
+            let applied = self.probe.flip(Bug::ReadIgnoresApplyLag, applied, true);
             if read.round > self.reads.confirmed || !applied {
                 return;
             }
@@ -251,9 +230,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
             let result = self.executor.read(&read.operation);
             bytes += result.len();
-            let more = read.below < below;
-            let by_index = self.probe.flip(Bug::ReadNamesItsIndex, false, more);
-            let below = if by_index { read.below } else { below };
+            let below = self.bug_read_names_its_index(&read, below);
             fx.replies.push((
                 read.from,
                 Reply {
@@ -278,20 +255,6 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         if let Some(from) = self.desk.leave(key) {
             let (to, outcome) = (key.id, self.executor.outcome(ended));
-            fx.replies.push((from, Reply { to, outcome }));
-        }
-    }
-
-    /// Answers whoever waits longest, which only a mutant does.
-    pub(super) fn answer_oldest(&mut self, slot: Slot, fx: &mut Effects) {
-        if let Some(key) = self.desk.first()
-            && let Some(from) = self.desk.leave(key)
-        {
-            let outcome = Outcome::Done {
-                place: Place { slot, index: 0 },
-                result: [1].into(),
-            };
-            let to = key.id;
             fx.replies.push((from, Reply { to, outcome }));
         }
     }

@@ -16,7 +16,7 @@ use crate::probe::Full;
 use crate::record::Record;
 use crate::roles::executor::Ending;
 use crate::snapshot::Snapshot;
-use crate::time::Wall;
+use crate::time::{Span, Wall};
 
 mod bugs;
 mod lemmas;

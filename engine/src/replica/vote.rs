@@ -2,7 +2,7 @@
 
 use super::Replica;
 use super::credible::SPAN_MAX;
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;
 use crate::effects::{Effects, To};
@@ -70,23 +70,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         if self.learner.is_chosen(slot) {
-            let foreign = from != self.config.node;
-            if self
-                .probe
-                .flip(Bug::AcceptInChosenSlotAcked, false, foreign)
-            {
-                let slots = vec![slot];
-                fx.sends
-                    .push((To::One(from), Message::Accepted { ballot, slots }));
-                return;
-            }
-            let forgotten = slot < self.librarian.first();
-            if self
-                .probe
-                .flip(Bug::AcceptIntoTruncatedSlot, false, forgotten)
-            {
-                panic!("slot {slot} is below the first, {}", self.librarian.first());
-            }
+            return_if!(self.bug_accept_in_chosen_slot_acked(from, ballot, slot, fx));
+            self.bug_accept_into_truncated_slot(slot);
             self.tell_chosen(from, slot, fx);
             return;
         }
@@ -119,7 +104,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
             Verdict::Again(lsn) => {
                 let durable = self.outbox.has_record(lsn);
-                if self.probe.flip(Bug::ResentAcceptAckedAtOnce, durable, true) {
+                if self.flip(Bug::ResentAcceptAckedAtOnce, durable, true) {
                     self.acknowledge(now, &[ack], fx);
                 } else {
                     self.outbox.after_record_again(lsn, ack);
@@ -189,11 +174,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         self.logged_chosen = chosen;
         self.outbox.append();
-        let heard = self.librarian.target();
-        let hearsay = self
-            .probe
-            .flip(Bug::HintFromHeardCommitPoint, false, heard > chosen);
-        let slot = if hearsay { heard } else { chosen };
+        let slot = self.bug_hint_from_heard_commit_point(chosen);
         let end = self.learner.chosen_end().max(self.acceptor.end());
         fx.records.push(Record::ChosenBelow { slot, end });
     }
@@ -229,19 +210,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             let mut slots: Vec<Slot> = run.iter().map(|ack| ack.slot).collect();
             slots.sort_unstable();
             slots.dedup();
-            let first = slots.first().copied().unwrap_or_default();
-            let before = (self.learner.chosen_below().0..first.0).map(Slot);
-            let gapped = || {
-                let cast = |slot| self.acceptor.vote(slot);
-                let mut votes = before.clone().map(cast);
-                votes.any(|cast| cast.is_none_or(|cast| cast.ballot != ballot))
-            };
-            if self
-                .probe
-                .flip_with(Bug::GappedAcceptCumulativeAck, false, gapped)
-            {
-                slots.splice(0..0, before);
-            }
+            self.bug_gapped_accept_cumulative_ack(ballot, &mut slots);
             for slot in &slots {
                 contract!(
                     self.probe,

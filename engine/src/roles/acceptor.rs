@@ -4,6 +4,8 @@
 //! Votes below the chosen prefix are forgotten: from there on the librarian answers with what is
 //! chosen.
 
+mod injected;
+
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
@@ -92,10 +94,8 @@ impl Acceptor {
         probe: &mut P,
     ) -> Verdict {
         let deposed = ballot < self.promised;
-        let lower_round = ballot.round < self.promised.round;
-        if probe.flip(Bug::AcceptBelowPromise, deposed, false)
-            && probe.flip(Bug::AcceptComparesRoundOnly, true, lower_round)
-        {
+        let deposed = probe.flip(Bug::AcceptBelowPromise, deposed, false);
+        if deposed && !self.bug_accept_compares_round_only(ballot, probe) {
             return Verdict::Refused;
         }
         match self.votes.get(slot) {
@@ -105,11 +105,8 @@ impl Acceptor {
             Some(cast) if cast.ballot == ballot => return Verdict::Contradiction,
             _ => {}
         }
-        if probe.flip(
-            Bug::AcceptDoesNotRaisePromise,
-            ballot > self.promised || !covered,
-            false,
-        ) {
+        let needs_promise = ballot > self.promised || !covered;
+        if probe.flip(Bug::AcceptDoesNotRaisePromise, needs_promise, false) {
             self.raise(ballot, probe);
             return Verdict::PromiseFirst;
         }

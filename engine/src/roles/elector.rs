@@ -6,6 +6,8 @@
 //! constrained and chained cases of Omni-Paxos, EuroSys '23). Whoever is best connected wins,
 //! however far it lags: phase 1 brings it up to date.
 
+mod injected;
+
 use std::fmt::{self, Display, Formatter};
 
 use crate::bugs::Bug;
@@ -100,19 +102,6 @@ impl Elector {
             campaigned: Ballot::ZERO,
             dice,
         }
-    }
-
-    /// Whether this node has neither canvassed nor campaigned in this boot, and follows nobody.
-    #[must_use]
-    pub fn is_fresh(&self) -> bool {
-        self.stand == Stand::Following && self.leader.is_none() && self.campaigned == Ballot::ZERO
-    }
-
-    /// Whether a quorum has answered this leader within a follower's least patience, which only a
-    /// mutant takes for a lease.
-    #[must_use]
-    pub fn hears_quorum(&self, now: Mono, quorum: &Quorum) -> bool {
-        quorum.is_reached(self.answering(now, self.timeout.0))
     }
 
     /// What this node strives for.
@@ -221,7 +210,8 @@ impl Elector {
         probe: &mut P,
     ) -> bool {
         let content = self.leads().is_some() || now - self.heard_at < self.timeout.0;
-        !(content || self.waits_for_ever(probe)) && ballot > promised
+        let content = content || self.bug_phase1_reply_lost_no_retry(probe);
+        !content && ballot > promised
     }
 
     /// A peer would promise. Says when that makes a quorum: the campaign may begin.
@@ -334,11 +324,10 @@ impl Elector {
         if self.leads().is_some() {
             self.wake_at = now + self.timeout.0;
             let alone = !quorum.is_reached(self.answering(now, self.timeout.1));
-            return probe
-                .flip(Bug::NoQuorumCheckPartialPartition, alone, false)
-                .then_some(Urge::StepDown);
+            let alone = probe.flip(Bug::NoQuorumCheckPartialPartition, alone, false);
+            return alone.then_some(Urge::StepDown);
         }
-        if waits || self.waits_for_ever(probe) {
+        if waits || self.bug_phase1_reply_lost_no_retry(probe) {
             self.rest(now, probe);
             return None;
         }
@@ -366,15 +355,9 @@ impl Elector {
         fresh.map(|(_, node)| node).collect()
     }
 
-    /// Whether this node campaigns and gives itself no end, which only a mutant does.
-    fn waits_for_ever<P: Probe>(&self, probe: &mut P) -> bool {
-        matches!(self.stand, Stand::Campaigning(_))
-            && probe.flip(Bug::Phase1ReplyLostNoRetry, false, true)
-    }
-
     /// Somebody leads: what failed before says nothing about the next campaign.
     fn calm_down<P: Probe>(&mut self, probe: &mut P) {
-        if probe.flip(Bug::BackoffNeverResets, true, self.failures == 0) {
+        if !self.bug_backoff_never_resets(probe) {
             self.failures = 0;
         }
     }
@@ -382,11 +365,11 @@ impl Elector {
     /// Draws the next moment of impatience.
     fn rest<P: Probe>(&mut self, now: Mono, probe: &mut P) {
         let (low, high) = self.timeout;
-        let capped = probe.flip(Bug::BackoffNeverResets, true, self.failures <= BACKOFF_MAX);
-        let high = Span(high.0 << self.failures.min(if capped { BACKOFF_MAX } else { 16 }));
-        let patience = self.dice.between(low, high);
-        let fixed = probe.flip(Bug::DuelingFixedTimeout, false, patience > low);
-        self.wake_at = now + if fixed { low } else { patience };
+        let doublings = self.failures.min(BACKOFF_MAX);
+        let doublings = self.bug_backoff_is_uncapped(doublings, probe);
+        let timeout = self.dice.between(low, Span(high.0 << doublings));
+        let timeout = self.bug_dueling_fixed_timeout(timeout, probe);
+        self.wake_at = now + timeout;
     }
 }
 

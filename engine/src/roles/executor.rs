@@ -4,12 +4,19 @@
 //! Sessions are replicated state: which requests were executed, their replies, and who is evicted,
 //! follow from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
 
+mod idle;
+mod injected;
+mod kept;
+pub mod saved;
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_port::files::Bytes;
 
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::command::Command;
 use crate::contract;
 use crate::fact::Fact;
@@ -19,8 +26,12 @@ use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::sorted::Sorted;
 use crate::state_machine::StateMachine;
-use crate::time::{Mono, Span};
+use crate::time::Mono;
 use idle::Idle;
+use injected::{
+    ExecutorBugState, bug_dedup_in_leader_memory, bug_no_dedup_at_apply,
+    bug_unknown_session_is_gone,
+};
 use kept::{Kept, Last};
 
 /// Requests of a session that may be unacknowledged at once; beyond it the session breaks its
@@ -28,8 +39,6 @@ use kept::{Kept, Last};
 const PIPELINE_MAX: usize = 256;
 /// So are these bytes of their results, and one result more.
 const RESULTS_MAX: usize = 1 << 24;
-/// How long a session may be idle under the mutant that looks at the replica's clock.
-const LOCAL_EXPIRY: Span = Span::from_millis(1500);
 
 /// The sum of digests when one of them is another than before.
 const fn exchange(sum: &mut u64, before: u64, after: u64) {
@@ -38,6 +47,15 @@ const fn exchange(sum: &mut u64, before: u64, after: u64) {
 
 /// A request for a session: where it came in, and the client's nonce.
 type Asked = (Origin, u64);
+
+/// The fields of a [`Command::Apply`].
+#[derive(Clone, Copy)]
+struct SessionRequest<'a> {
+    session: SessionId,
+    sequence: Sequence,
+    answered_below: Sequence,
+    operation: &'a [u8],
+}
 
 /// One client's session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -80,14 +98,7 @@ impl Session {
     /// The place and the result of a request that was executed, while they are kept.
     fn reply<P: Probe>(&self, sequence: Sequence, probe: &mut P) -> Option<&Answer> {
         let own = self.replies.get(sequence)?;
-        let newest = self.replies.last().map_or(own, |(_, newest)| newest);
-        Some(
-            if probe.flip(Bug::CachedReplyOfWrongSeq, false, newest.place != own.place) {
-                newest
-            } else {
-                own
-            },
-        )
+        Some(self.bug_cached_reply_of_wrong_seq(own, probe))
     }
 
     /// Whether this is what the request gave when it was executed.
@@ -155,13 +166,7 @@ pub struct Executor<M> {
     applied_below: Slot,
     scratch: Vec<u8>,
     last: Last,
-    /// Differs from replica to replica; only a mutant looks at it.
-    salt: u64,
-    /// When the slot that is applied was entered; only a mutant looks at it.
-    now: Mono,
-    /// When each session was last active here, for the mutant that lets them expire; empty
-    /// otherwise.
-    touched: BTreeMap<SessionId, Mono>,
+    injected: ExecutorBugState,
 }
 
 impl<M: StateMachine> Executor<M> {
@@ -178,9 +183,7 @@ impl<M: StateMachine> Executor<M> {
             applied_below: Slot(0),
             scratch: Vec::new(),
             last: Last::default(),
-            salt,
-            now: Mono(0),
-            touched: BTreeMap::new(),
+            injected: ExecutorBugState::new(salt),
         }
     }
 
@@ -200,19 +203,7 @@ impl<M: StateMachine> Executor<M> {
             self.applied_below
         );
         self.applied_below = slot.next();
-        self.now = now;
-    }
-
-    /// What differs from replica to replica.
-    #[must_use]
-    pub const fn salt(&self) -> u64 {
-        self.salt
-    }
-
-    /// Whether this replica is one of those that a mutant gives an order of their own.
-    #[must_use]
-    pub const fn is_salted(&self) -> bool {
-        self.salt % 2 == 1
+        self.injected.bug_note_time(now);
     }
 
     /// Applies one command of the slot that was entered last, and says how it ended.
@@ -234,7 +225,16 @@ impl<M: StateMachine> Executor<M> {
                 sequence,
                 answered_below,
                 operation,
-            } => self.apply_numbered(place, session, sequence, answered_below, operation, probe),
+            } => {
+                let request = SessionRequest {
+                    session,
+                    sequence,
+                    answered_below,
+                    operation,
+                };
+                self.bug_session_expiry_by_local_clock(session, probe);
+                self.apply_numbered(place, request, probe)
+            }
         }
     }
 
@@ -261,8 +261,7 @@ impl<M: StateMachine> Executor<M> {
         probe: &mut P,
     ) -> Option<Outcome> {
         let Some(known) = self.sessions.get(&session) else {
-            let is_gone = probe.flip(Bug::UnknownSessionIsGone, false, true);
-            return is_gone.then_some(Outcome::SessionGone);
+            return bug_unknown_session_is_gone(None, probe);
         };
         if sequence < known.answered_below {
             return Some(Outcome::SessionGone);
@@ -283,8 +282,8 @@ impl<M: StateMachine> Executor<M> {
             sequence.0,
             session.0
         );
-        let elsewhere = probe.flip(Bug::DedupInLeaderMemory, false, slot < led_from);
-        (!elsewhere).then(|| answer.outcome())
+        return_if!(bug_dedup_in_leader_memory(slot, led_from, probe), None);
+        Some(answer.outcome())
     }
 
     /// Whether the session is open, as of the applied prefix.
@@ -353,19 +352,10 @@ impl<M: StateMachine> Executor<M> {
     /// Opens a session, in the place of the one that is idle longest if there are too many.
     fn open<P: Probe>(&mut self, id: SessionId, asked: Option<Asked>, place: Place, probe: &mut P) {
         if self.sessions.len() >= self.sessions_max {
-            let idle = self.idle.longest(|id| active(&self.sessions, id));
-            let oldest = || self.sessions.keys().min().copied();
-            let differs = || idle != oldest();
-            let by_age = probe.flip_with(Bug::OldestSessionEvicted, false, differs);
-            let idle = if by_age { oldest() } else { idle };
-            let salt = self.salt;
-            let local = || {
-                let ids = self.sessions.keys().copied();
-                ids.min_by_key(|id| (id.0 ^ salt).wrapping_mul(0x9e37_79b9_7f4a_7c15))
-            };
-            let differs = || idle != local();
-            let by_salt = probe.flip_with(Bug::EvictionOrderNondeterministic, false, differs);
-            if let Some(victim) = if by_salt { local() } else { idle } {
+            let victim = self.idle.longest(|id| active(&self.sessions, id));
+            let victim = self.bug_oldest_session_evicted(victim, probe);
+            let victim = self.bug_eviction_order_nondeterministic(victim, probe);
+            if let Some(victim) = victim {
                 // Of those that are idle for equally long each replica has to choose the same.
                 let rank = |id| (self.sessions.get(id).map(|session| session.active), *id);
                 contract!(
@@ -417,14 +407,6 @@ impl<M: StateMachine> Executor<M> {
         self.idle.touch(slot, id, sessions.len(), active);
     }
 
-    /// Closes a session that was idle for long by this replica's clock, which only a mutant does.
-    fn expire(&mut self, session: SessionId) {
-        let last = self.touched.insert(session, self.now).unwrap_or(self.now);
-        if self.now - last > LOCAL_EXPIRY {
-            self.close(session);
-        }
-    }
-
     fn close(&mut self, session: SessionId) {
         if let Some(gone) = self.sessions.remove(&session) {
             self.sum = self.sum.wrapping_sub(gone.digest(session));
@@ -435,22 +417,17 @@ impl<M: StateMachine> Executor<M> {
     fn apply_numbered<P: Probe>(
         &mut self,
         place: Place,
-        session: SessionId,
-        sequence: Sequence,
-        answered_below: Sequence,
-        operation: &[u8],
+        request: SessionRequest<'_>,
         probe: &mut P,
     ) -> Ending {
-        if probe.flip(Bug::SessionExpiryByLocalClock, false, true) {
-            self.expire(session);
-        }
-        let open = match self.sessions.get_mut(&session) {
-            Some(open) => open,
-            None if probe.flip(Bug::EvictedSessionReopened, false, true) => {
-                self.open(session, None, place, probe);
-                self.sessions.get_mut(&session).expect("it was just opened")
-            }
-            None => return Ending::Gone,
+        let SessionRequest {
+            session,
+            sequence,
+            answered_below,
+            operation,
+        } = request;
+        let Some(open) = self.sessions.get_mut(&session) else {
+            return self.bug_evicted_session_reopened(place, request, Ending::Gone, probe);
         };
         let before = open.digest(session);
         if let Some(asked) = open.asked.take() {
@@ -458,21 +435,11 @@ impl<M: StateMachine> Executor<M> {
         }
         let last = std::mem::replace(&mut open.active, place.slot);
         let ended = 'answered: {
-            let (again, highest) = (open.reply(sequence, probe), open.replies.last());
-            if let Some((highest, answer)) = highest
-                && probe.flip(
-                    Bug::SeqSkipCountsAsDup,
-                    false,
-                    again.is_none() && sequence < highest,
-                )
-            {
-                break 'answered answer.repeat(&mut self.last);
-            }
-            if let Some(again) = again
-                && !probe.flip(Bug::DedupAtProposeOnly, false, true)
-                && !probe.flip(Bug::DedupInLeaderMemory, false, true)
-            {
-                break 'answered again.repeat(&mut self.last);
+            let cached = open.reply(sequence, probe);
+            let cached = open.bug_seq_skip_counts_as_dup(sequence, cached, probe);
+            let cached = bug_no_dedup_at_apply(cached, probe);
+            if let Some(cached) = cached {
+                break 'answered cached.repeat(&mut self.last);
             }
             let forgotten = sequence < open.answered_below;
             if probe.flip(Bug::ForgottenRequestRunsAgain, forgotten, false) {
@@ -480,9 +447,7 @@ impl<M: StateMachine> Executor<M> {
             }
             if answered_below > open.answered_below {
                 open.answered_below = answered_below;
-                let open_still = || open.replies.get(answered_below).is_some();
-                let one_more = probe.flip_with(Bug::ReplyForgottenOneTooEarly, false, open_still);
-                let kept_from = Sequence(answered_below.0 + u64::from(one_more));
+                let kept_from = open.bug_reply_forgotten_one_too_early(answered_below, probe);
                 open.forget_below(kept_from);
             }
             // Only now is it known how many replies are still waited for.
@@ -539,9 +504,3 @@ impl<M: StateMachine> Executor<M> {
 fn active(sessions: &Table<SessionId, Session>, id: SessionId) -> Option<Slot> {
     sessions.get(&id).map(|session| session.active)
 }
-
-mod idle;
-mod kept;
-pub mod saved;
-#[cfg(test)]
-mod tests;

@@ -3,6 +3,8 @@
 //! Slots are chosen in any order; they are released in slot order, because what is applied is a
 //! prefix.
 
+mod injected;
+
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
@@ -11,13 +13,13 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::sorted::Sorted;
+use injected::TallyBugState;
 
 /// Who voted in one slot at the leader's ballot.
 #[derive(Clone, Copy, Hash, Debug, Default)]
 struct Tally {
     voters: NodeSet,
-    /// How many count: voters, but for the mutant that counts messages.
-    count: usize,
+    injected: TallyBugState,
 }
 
 /// Tallies of undecided slots, and the chosen ones that wait for those before them.
@@ -107,7 +109,7 @@ impl Learner {
             self.ballot
         );
         self.ballot = ballot;
-        if probe.flip(Bug::TalliesSurviveElection, true, self.tallies.is_empty()) {
+        if !self.bug_tallies_survive_election(probe) {
             self.tallies.clear();
         }
     }
@@ -121,8 +123,8 @@ impl Learner {
         quorum: &Quorum,
         probe: &mut P,
     ) -> bool {
-        if probe.flip(Bug::AckBallotUnchecked, ballot != self.ballot, false) || self.is_chosen(slot)
-        {
+        let is_stale = probe.flip(Bug::AckBallotUnchecked, ballot != self.ballot, false);
+        if is_stale || self.is_chosen(slot) {
             return false;
         }
         contract!(
@@ -133,17 +135,10 @@ impl Learner {
             self.ballot
         );
         let tally = self.tallies.get_or_default(slot);
-        let new = tally.voters.insert(voter);
-        if probe.flip(Bug::AcceptAckCountedTwice, new, true) {
-            tally.count += 1;
-        }
-        let counted_twice = tally.count > tally.voters.len() && tally.count >= quorum.size();
-        let chosen = quorum.is_reached(tally.voters) || counted_twice;
-        let chosen = probe.flip(
-            Bug::ReplyBeforeQuorum,
-            chosen,
-            tally.voters.len() >= 2.min(quorum.size()),
-        );
+        let is_new = tally.voters.insert(voter);
+        let chosen = quorum.is_reached(tally.voters);
+        let chosen = tally.bug_accept_ack_counted_twice(is_new, chosen, quorum, probe);
+        let chosen = tally.bug_reply_before_quorum(chosen, quorum, probe);
         if chosen {
             contract!(
                 probe,
@@ -197,11 +192,8 @@ impl Learner {
             "slot {slot} waits to be released, and {} are",
             self.chosen_below
         );
-        if probe.flip(
-            Bug::CommitOverHole,
-            slot != self.chosen_below,
-            slot < self.chosen_below,
-        ) {
+        let must_wait = slot != self.chosen_below;
+        if probe.flip(Bug::CommitOverHole, must_wait, slot < self.chosen_below) {
             return None;
         }
         let value = self

@@ -1,6 +1,7 @@
 //! The proposer: phase 1 that recovers every value that could be chosen, and phase 2 pipelined over
 //! a window of slots, with a queue of commands before it.
 
+mod injected;
 mod phase;
 mod queue;
 mod recovery;
@@ -10,12 +11,12 @@ mod window;
 
 use std::collections::VecDeque;
 
-use crate::bugs::Bug;
 use crate::codec::command::BatchBuilder;
 use crate::config::Config;
 use crate::ids::{Incarnation, NodeId};
 use crate::probe::Probe;
 use crate::time::{Mono, Span, earlier};
+use injected::ProposerBugState;
 pub use phase::{Lead, Page, Phase, Progress, Proposal, Queued, REACH_MAX, Recovery};
 
 /// What is sent again waits for so many times the longest patience that is configured, at most.
@@ -39,8 +40,7 @@ pub struct Proposer {
     queue: VecDeque<Queued>,
     /// Empty between batches.
     builder: BatchBuilder,
-    /// Window places lost for ever; only a mutant loses any.
-    leaked: usize,
+    injected: ProposerBugState,
 }
 
 impl Proposer {
@@ -59,7 +59,7 @@ impl Proposer {
             phase: Phase::Idle,
             queue: VecDeque::new(),
             builder: BatchBuilder::new(),
-            leaked: 0,
+            injected: ProposerBugState::default(),
         }
     }
 
@@ -72,24 +72,16 @@ impl Proposer {
     /// Stops proposing. The commands that were never proposed come back; those on their way may
     /// still be chosen.
     pub fn resign<P: Probe>(&mut self, probe: &mut P) -> Vec<Queued> {
-        if let Phase::Leading(lead) = std::mem::take(&mut self.phase)
-            && probe.flip(Bug::WindowSlotLeak, false, !lead.in_flight.is_empty())
-        {
-            self.leaked += lead.in_flight.len();
-        }
-        if probe.flip(
-            Bug::RefusedCommandStaysQueued,
-            false,
-            !self.queue.is_empty(),
-        ) {
-            return self.queue.iter().cloned().collect();
-        }
-        self.queue.drain(..).collect()
+        self.bug_window_slot_leak(probe);
+        self.phase = Phase::Idle;
+        let unproposed: Vec<_> = self.queue.drain(..).collect();
+        self.bug_refused_command_stays_queued(&unproposed, probe);
+        unproposed
     }
 
     /// How many values may be on their way.
     const fn places(&self) -> usize {
-        self.window.saturating_sub(self.leaked)
+        self.bug_window_is_smaller(self.window)
     }
 
     /// When something is to be sent, if nothing happens before.

@@ -10,9 +10,12 @@
 use std::collections::BTreeMap;
 
 use super::idle::Idle;
+use super::injected::{
+    ExecutorBugState, bug_fuzzy_snapshot, bug_snapshot_forgets_who_asked,
+    bug_snapshot_omits_sessions,
+};
 use super::kept::{Kept, Last};
 use super::{Answer, Executor, Session};
-use crate::bugs::Bug;
 use crate::codec::Malformed;
 use crate::codec::wire::{Reader, put_bytes, put_count, put_slot, put_u8, put_u64};
 use crate::hash::Table;
@@ -21,7 +24,6 @@ use crate::probe::Probe;
 use crate::snapshot::Snapshot;
 use crate::sorted::Sorted;
 use crate::state_machine::StateMachine;
-use crate::time::Mono;
 
 /// The fewest bytes of a session.
 const SESSION_LEAST: usize = 3 * 8 + 1 + 4;
@@ -33,7 +35,7 @@ const ANSWER_LEAST: usize = 2 * 8 + 2 + 4;
 pub struct Frozen<M> {
     /// What is written so far.
     snapshot: Snapshot,
-    machine: M,
+    pub(super) machine: M,
     /// The next piece of it.
     piece: u64,
     applied_below: Slot,
@@ -55,11 +57,6 @@ impl<M: StateMachine> Frozen<M> {
                 }
             }
         })
-    }
-
-    /// Goes on with the state machine as it is by now, which only a mutant does.
-    pub fn thaw(&mut self, executor: &Executor<M>) {
-        self.machine = executor.machine.clone();
     }
 
     /// What is written.
@@ -88,9 +85,7 @@ impl<M: StateMachine> Executor<M> {
     /// The state as of what is applied, to be written down.
     #[must_use]
     pub fn freeze<P: Probe>(&self, probe: &mut P) -> Frozen<M> {
-        let any = self.applied_below > Slot(0);
-        let fuzzy = probe.flip(Bug::FuzzySnapshot, false, any);
-        let below = Slot(self.applied_below.0 - u64::from(fuzzy));
+        let below = bug_fuzzy_snapshot(self.applied_below, probe);
         let mut out = Vec::new();
         put_slot(&mut out, below);
         put_count(&mut out, self.sessions.len());
@@ -98,9 +93,7 @@ impl<M: StateMachine> Executor<M> {
             put_u64(&mut out, id.0);
             put_slot(&mut out, session.active);
             put_u64(&mut out, session.answered_below.0);
-            let unused = session.asked.is_some();
-            let forgets = probe.flip(Bug::SnapshotForgetsWhoAsked, false, unused);
-            let asked = session.asked.filter(|_| !forgets);
+            let asked = bug_snapshot_forgets_who_asked(session.asked, probe);
             put_u8(&mut out, u8::from(asked.is_some()));
             if let Some((origin, nonce)) = asked {
                 put_u8(&mut out, origin.node.0);
@@ -108,13 +101,9 @@ impl<M: StateMachine> Executor<M> {
                 put_u64(&mut out, origin.client.0);
                 put_u64(&mut out, nonce);
             }
-            let any = !session.replies.is_empty();
-            if probe.flip(Bug::SnapshotOmitsSessions, false, any) {
-                put_count(&mut out, 0);
-                continue;
-            }
-            put_count(&mut out, session.replies.len());
-            for (sequence, answer) in session.replies.iter() {
+            let count = bug_snapshot_omits_sessions(session.replies.len(), probe);
+            put_count(&mut out, count);
+            for (sequence, answer) in session.replies.iter().take(count) {
                 put_u64(&mut out, sequence.0);
                 put_slot(&mut out, answer.place.slot);
                 out.extend_from_slice(&answer.place.index.to_le_bytes());
@@ -155,9 +144,7 @@ impl<M: StateMachine> Executor<M> {
             applied_below,
             scratch: Vec::new(),
             last: Last::default(),
-            salt,
-            now: Mono(0),
-            touched: BTreeMap::new(),
+            injected: ExecutorBugState::new(salt),
         })
     }
 }

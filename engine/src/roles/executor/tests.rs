@@ -8,6 +8,7 @@ use crate::dice::Dice;
 use crate::ids::{ClientAddr, Incarnation, NodeId, Origin};
 use crate::key_value::{KeyValue, Operation, Returned};
 use crate::probe::Full;
+use crate::time::Span;
 
 const fn register(client: u64) -> Command<'static> {
     Command::Register {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use synod_port::files::Bytes;
 
+use super::injected::RecoveryBugState;
 use crate::command::Value;
 use crate::ids::{Ballot, ClientAddr, NodeId, NodeSet, Sequence, Slot};
 use crate::message::{RequestId, Vote};
@@ -95,19 +96,14 @@ pub struct Recovery {
     pub(super) began: Mono,
     /// Who has told all.
     pub(super) complete: NodeSet,
-    /// Last pages, for the mutant that counts those.
-    pub(super) last_pages: usize,
     /// The highest vote that was reported for each slot.
     pub(super) reported: BTreeMap<Slot, Vote>,
-    /// The slots that this node itself voted in.
-    pub(super) own: Vec<Slot>,
-    /// How many reported the same value, for the mutant that counts them; empty otherwise.
-    pub(super) copies: BTreeMap<Slot, usize>,
     /// How long a page may take before it is asked for again.
     pub(super) pace: Span,
     pub(super) resend_at: Mono,
     /// How often questions were repeated since somebody told the next page.
     pub(super) failures: u32,
+    pub(super) injected: RecoveryBugState,
 }
 
 impl Recovery {

@@ -3,7 +3,6 @@
 
 use super::Proposer;
 use super::phase::{Phase, Queued};
-use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{Origin, Slot};
@@ -59,9 +58,7 @@ impl Proposer {
         while let Some(command) = self.queue.front() {
             bytes += command.size();
             if count == self.batch.0 || (count > 0 && bytes > self.batch.1) {
-                if probe.flip(Bug::BatchDropsOverflow, false, count < self.batch.0) {
-                    self.queue.pop_front();
-                }
+                self.bug_batch_drops_overflow(count, probe);
                 break;
             }
             match (&command.id, &command.operation) {

@@ -7,8 +7,12 @@
 use std::collections::BTreeMap;
 
 use super::Proposer;
+use super::injected::{
+    RecoveryBugState, bug_overtaken_candidate_proposes_anew, bug_phase1_ranks_by_ballot_alone,
+    bug_prepare_is_not_resent, bug_recovered_end_off_by_one,
+};
 use super::phase::{Cursor, Lead, Page, Phase, Progress, Recovery};
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
@@ -35,14 +39,12 @@ impl Proposer {
             cursors: BTreeMap::new(),
             caught_up_at: None,
             complete: NodeSet::default(),
-            last_pages: 0,
             reported: BTreeMap::new(),
-            own: Vec::new(),
-            copies: BTreeMap::new(),
             began: now,
             pace: self.resend,
             resend_at: now + self.resend,
             failures: 0,
+            injected: RecoveryBugState::default(),
         });
     }
 
@@ -63,9 +65,7 @@ impl Proposer {
         }
         recovery.failures += 1;
         recovery.resend_at = now + recovery.pace.backed_off(recovery.failures).min(longest);
-        if !probe.flip(Bug::Phase1ReplyLostNoRetry, true, false) {
-            return Vec::new();
-        }
+        return_if!(bug_prepare_is_not_resent(probe), Vec::new());
         let waiting = peers.filter(|peer| !recovery.complete.contains(*peer));
         // How long others take says nothing of who has told nothing yet: its answer may be lost.
         let is_late = |peer: &NodeId| {
@@ -124,10 +124,7 @@ impl Proposer {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Progress::Nothing;
         };
-        let earlier = ballot < recovery.ballot;
-        if recovery.ballot != ballot
-            && !probe.flip(Bug::PromiseOfEarlierCampaignCounts, false, earlier)
-        {
+        if ballot != recovery.ballot && !recovery.bug_earlier_promise_counts(ballot, probe) {
             return Progress::Nothing;
         }
         let (wanted, since) = recovery.wanted(node);
@@ -140,32 +137,18 @@ impl Proposer {
         if !own {
             recovery.pace = (now - since).twice().clamp(shortest, longest);
         }
+        let injected = &mut recovery.injected;
+        injected.bug_note_own_accepts(own, &votes);
         for vote in votes {
-            if own {
-                recovery.own.push(vote.slot);
-            }
             match recovery.reported.get_mut(&vote.slot) {
                 None => {
                     recovery.reported.insert(vote.slot, vote);
                 }
                 Some(best) => {
-                    let open = !vote.chosen && !best.chosen;
-                    if probe.flip(Bug::RecoveredValueKeepsOldBallot, false, open) {
-                        let copies = recovery.copies.entry(vote.slot).or_insert(1);
-                        if vote.value == best.value {
-                            *copies += 1;
-                            best.chosen = *copies >= quorum.size();
-                        } else if vote.ballot > best.ballot {
-                            *copies = 1;
-                        }
-                    }
+                    injected.bug_recovered_value_keeps_old_ballot(best, &vote, quorum, probe);
                     let rank = (vote.chosen, vote.ballot);
                     let higher = rank > (best.chosen, best.ballot);
-                    let higher = probe.flip(
-                        Bug::Phase1RanksByBallotAlone,
-                        higher,
-                        vote.ballot > best.ballot,
-                    );
+                    let higher = bug_phase1_ranks_by_ballot_alone(best, &vote, higher, probe);
                     if probe.flip(Bug::Phase1PicksArbitraryValue, higher, false) {
                         *best = vote;
                     }
@@ -198,12 +181,9 @@ impl Proposer {
         }
         recovery.cursors.remove(&node);
         recovery.complete.insert(node);
-        recovery.last_pages += 1;
-        if probe.flip(
-            Bug::PromiseCountedTwice,
-            quorum.is_reached(recovery.complete),
-            recovery.last_pages >= quorum.size(),
-        ) {
+        let is_complete = quorum.is_reached(recovery.complete);
+        let is_complete = recovery.bug_promise_counted_twice(is_complete, quorum, probe);
+        if is_complete {
             Progress::Complete
         } else {
             Progress::Nothing
@@ -241,58 +221,40 @@ impl Proposer {
             ballot,
             from,
             mut reported,
-            own,
             pace,
+            injected,
             ..
         } = recovery;
         let reported_end = reported
             .last_key_value()
             .map_or(from, |(slot, _)| slot.next());
-        let own_end = own.last().map_or(from, |slot| slot.next());
-        let forgets = probe.flip(
-            Bug::OvertakenCandidateProposesAnew,
-            false,
-            reported_end < chosen_end,
-        );
-        let end = if forgets {
-            reported_end
-        } else {
-            reported_end.max(chosen_end)
-        };
-        let end = if probe.flip(Bug::NextSlotFromOwnLog, false, own_end < end) {
-            own_end
-        } else {
-            end
-        };
+        let end = reported_end.max(chosen_end);
+        let end = bug_overtaken_candidate_proposes_anew(end, reported_end, probe);
+        let end = injected.bug_next_slot_from_own_log(from, end, probe);
         contract!(
             probe,
             ReportedSlotsAreProposed,
             end >= reported_end,
             "{ballot} begins at {end}, and votes go up to {reported_end}"
         );
-        let last_is_left_out = probe.flip(Bug::RecoveredEndOffByOne, false, end > from);
         self.phase = Phase::Leading(Lead {
-            recovered_end: Slot(end.0 - u64::from(last_is_left_out)),
+            recovered_end: bug_recovered_end_off_by_one(from, end, probe),
             ..Lead::new(ballot, end, pace)
         });
         let mut plan = Vec::new();
         for slot in (from.0..end.0).map(Slot) {
-            let value = reported.remove(&slot);
-            let ignored = slot < own_end && value.is_some() && own.binary_search(&slot).is_err();
-            let value = if probe.flip(Bug::Phase1FillsHolesFromOwnLog, false, ignored) {
-                None
-            } else {
-                value
-            };
-            if value.is_none() && probe.flip(Bug::TakeoverLeavesHoles, false, true) {
-                continue;
+            let vote = reported.remove(&slot);
+            let vote = injected.bug_phase1_fills_holes_from_own_log(slot, vote, probe);
+            match vote {
+                Some(vote) => plan.push(vote),
+                None if probe.flip(Bug::TakeoverLeavesHoles, false, true) => {}
+                None => plan.push(Vote {
+                    slot,
+                    ballot: Ballot::ZERO,
+                    value: Value::noop(),
+                    chosen: false,
+                }),
             }
-            plan.push(value.unwrap_or(Vote {
-                slot,
-                ballot: Ballot::ZERO,
-                value: Value::noop(),
-                chosen: false,
-            }));
         }
         contract!(
             probe,

@@ -1,6 +1,7 @@
 //! The proposer by itself: phase 1, the window, batches, and its contracts broken.
 
 use super::*;
+use crate::bugs::Bug;
 use crate::command::Value;
 use crate::ids::{Ballot, ClientAddr, ClusterId, Sequence, Slot};
 use crate::message::{RequestId, Vote};

@@ -1,11 +1,11 @@
 //! Phase 2: values on their way, in a window of slots, until each is chosen.
 
 use super::Proposer;
-use super::phase::{Lead, Phase, Proposal};
+use super::phase::{Phase, Proposal};
 use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
-use crate::ids::{Ballot, NodeId, Slot};
+use crate::ids::{NodeId, Slot};
 use crate::probe::Probe;
 use crate::sorted::Sorted;
 use crate::time::Mono;
@@ -27,18 +27,6 @@ impl Proposer {
         let (slot, _) = lead.recovered.front()?;
         let takes = lead.takes(*slot, places);
         takes.then(|| lead.recovered.pop_front()).flatten()
-    }
-
-    /// Leads without phase 1: what only a mutant does.
-    pub fn usurp(&mut self, ballot: Ballot, next: Slot) {
-        let in_flight = match std::mem::take(&mut self.phase) {
-            Phase::Leading(lead) => lead.in_flight,
-            _ => Sorted::new(),
-        };
-        self.phase = Phase::Leading(Lead {
-            in_flight,
-            ..Lead::new(ballot, next, self.resend)
-        });
     }
 
     /// The first slot without a proposal, while leading.

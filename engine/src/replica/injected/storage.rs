@@ -1,0 +1,101 @@
+//! Injected bugs in logging, snapshots, recovery at startup and log repair.
+
+use crate::bugs::Bug;
+use crate::command::Value;
+use crate::effects::Effects;
+use crate::ids::Slot;
+use crate::probe::Probe;
+use crate::record::Record;
+use crate::replica::Replica;
+use crate::roles::acceptor::Acceptor;
+use crate::sorted::Sorted;
+use crate::state_machine::StateMachine;
+
+impl<M: StateMachine, P: Probe> Replica<M, P> {
+    #[inline]
+    pub(in crate::replica) fn bug_hint_from_heard_commit_point(&mut self, chosen: Slot) -> Slot {
+        self.flip_to_peer_commit_index(Bug::HintFromHeardCommitPoint, chosen)
+    }
+
+    #[inline]
+    pub(in crate::replica) fn bug_leader_takes_no_snapshots(&mut self) -> bool {
+        let is_leader = self.elector.leads().is_some();
+        self.flip(Bug::LeaderTakesNoSnapshots, false, is_leader)
+    }
+
+    #[inline]
+    pub(in crate::replica) fn bug_unfrozen_snapshot(&mut self) {
+        let Some(frozen) = &mut self.frozen else {
+            return;
+        };
+        let has_changed = || !frozen.is_where(&self.executor);
+        if self
+            .probe
+            .flip_with(Bug::UnfrozenSnapshot, false, has_changed)
+        {
+            frozen.thaw(&self.executor);
+        }
+    }
+
+    /// Keeps only the values after the second newest snapshot, although a peer fetches an older one.
+    #[inline]
+    pub(in crate::replica) fn bug_snapshot_restart_loop(&mut self, kept_from: Slot) -> Slot {
+        let second_newest = self.snapshots.durable.iter().nth_back(1);
+        let later = second_newest.map_or(kept_from, |held| held.name.below.max(kept_from));
+        self.flip_slot(Bug::SnapshotRestartLoop, kept_from, later)
+    }
+
+    #[inline]
+    pub(in crate::replica) fn bug_install_resets_promise(&mut self) {
+        if self.flip(Bug::InstallResetsPromise, false, true) {
+            self.acceptor = Acceptor::default();
+        }
+    }
+
+    #[inline]
+    pub(in crate::replica) fn bug_crash_mid_install(&mut self, below: Slot, fx: &mut Effects) {
+        if self.flip(Bug::CrashMidInstall, false, true) {
+            self.outbox.append();
+            let (slot, end) = (below, below);
+            fx.records.push(Record::ChosenBelow { slot, end });
+        }
+    }
+
+    /// Replaces the compacted start of the log with no-ops when no snapshot is left to cover it.
+    #[inline]
+    pub(in crate::replica) fn bug_corrupt_snapshot_means_empty(
+        &mut self,
+        start: Slot,
+        prefix: &mut Sorted<Slot, Value>,
+    ) {
+        let first = prefix.first().map_or(start, |(first, _)| first);
+        if self.flip(Bug::CorruptSnapshotMeansEmpty, false, first > start) {
+            for slot in (start.0..first.0).map(Slot) {
+                prefix.insert(slot, Value::noop());
+            }
+        }
+    }
+
+    #[inline]
+    pub(in crate::replica) fn bug_replay_keeps_first_record(
+        &mut self,
+        prefix: &Sorted<Slot, Value>,
+        slot: Slot,
+        value: &Value,
+    ) -> bool {
+        let differs = || prefix.get(slot).is_some_and(|earlier| earlier != value);
+        self.probe
+            .flip_with(Bug::ReplayKeepsFirstRecord, false, differs)
+    }
+
+    #[inline]
+    pub(in crate::replica) fn bug_repair_ends_one_early(
+        &mut self,
+        end: Slot,
+        is_caught_up: bool,
+    ) -> bool {
+        let lacks_at_most_one = || self.executor.applied_below().next() >= end;
+        self.probe
+            .flip_with(Bug::RepairEndsOneEarly, is_caught_up, lacks_at_most_one)
+    }
+}

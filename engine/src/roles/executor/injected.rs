@@ -1,0 +1,231 @@
+//! The hooks of the bugs that are injected into the executor. [`crate::bugs`] has the conventions.
+
+use std::collections::BTreeMap;
+
+use super::saved::Frozen;
+use super::{Answer, Asked, Ending, Executor, Session, SessionRequest};
+use crate::bugs::Bug;
+use crate::ids::{Place, Sequence, SessionId, Slot};
+use crate::message::Outcome;
+use crate::probe::Probe;
+use crate::state_machine::StateMachine;
+use crate::time::{Mono, Span};
+
+/// How long a session may be idle under [`Bug::SessionExpiryByLocalClock`].
+const LOCAL_EXPIRY: Span = Span::from_millis(1500);
+
+/// The state of an [`Executor`] that only injected bugs need. It is not replicated.
+#[derive(Clone, Hash, Debug)]
+pub(super) struct ExecutorBugState {
+    /// See [`Executor::salt`].
+    salt: u64,
+    /// The local time at which the current slot began to be applied.
+    now: Mono,
+    /// The local time of each session's last command. Empty unless
+    /// [`Bug::SessionExpiryByLocalClock`] is enabled.
+    last_active: BTreeMap<SessionId, Mono>,
+}
+
+impl ExecutorBugState {
+    pub(super) const fn new(salt: u64) -> Self {
+        Self {
+            salt,
+            now: Mono(0),
+            last_active: BTreeMap::new(),
+        }
+    }
+
+    #[inline]
+    pub(super) const fn bug_note_time(&mut self, now: Mono) {
+        self.now = now;
+    }
+}
+
+impl<M: StateMachine> Executor<M> {
+    /// A number that differs between replicas. Only injected bugs use it, to imitate hash-order
+    /// nondeterminism.
+    #[must_use]
+    pub const fn salt(&self) -> u64 {
+        self.injected.salt
+    }
+
+    /// Whether [`Bug::HashOrderLeaks`] reverses batches on this replica.
+    #[must_use]
+    pub const fn is_salted(&self) -> bool {
+        self.salt() % 2 == 1
+    }
+
+    #[inline]
+    pub(super) fn bug_oldest_session_evicted(
+        &self,
+        victim: Option<SessionId>,
+        probe: &mut impl Probe,
+    ) -> Option<SessionId> {
+        let oldest = || self.sessions.keys().min().copied();
+        if probe.flip_with(Bug::OldestSessionEvicted, false, || victim != oldest()) {
+            oldest()
+        } else {
+            victim
+        }
+    }
+
+    #[inline]
+    pub(super) fn bug_eviction_order_nondeterministic(
+        &self,
+        victim: Option<SessionId>,
+        probe: &mut impl Probe,
+    ) -> Option<SessionId> {
+        let first_by_hash = || {
+            let ids = self.sessions.keys().copied();
+            ids.min_by_key(|id| (id.0 ^ self.salt()).wrapping_mul(0x9e37_79b9_7f4a_7c15))
+        };
+        let differs = || victim != first_by_hash();
+        if probe.flip_with(Bug::EvictionOrderNondeterministic, false, differs) {
+            first_by_hash()
+        } else {
+            victim
+        }
+    }
+
+    #[inline]
+    pub(super) fn bug_session_expiry_by_local_clock(
+        &mut self,
+        session: SessionId,
+        probe: &mut impl Probe,
+    ) {
+        if !probe.flip(Bug::SessionExpiryByLocalClock, false, true) {
+            return;
+        }
+        let now = self.injected.now;
+        let last = self.injected.last_active.insert(session, now);
+        if now - last.unwrap_or(now) > LOCAL_EXPIRY {
+            self.close(session);
+        }
+    }
+
+    #[inline]
+    pub(super) fn bug_evicted_session_reopened<P: Probe>(
+        &mut self,
+        place: Place,
+        request: SessionRequest<'_>,
+        ending: Ending,
+        probe: &mut P,
+    ) -> Ending {
+        if !probe.flip(Bug::EvictedSessionReopened, false, true) {
+            return ending;
+        }
+        self.open(request.session, None, place, probe);
+        self.apply_numbered(place, request, probe)
+    }
+}
+
+impl Session {
+    #[inline]
+    pub(super) fn bug_cached_reply_of_wrong_seq<'a>(
+        &'a self,
+        own: &'a Answer,
+        probe: &mut impl Probe,
+    ) -> &'a Answer {
+        let newest = self.replies.last().map_or(own, |(_, newest)| newest);
+        if probe.flip(Bug::CachedReplyOfWrongSeq, false, newest.place != own.place) {
+            newest
+        } else {
+            own
+        }
+    }
+
+    #[inline]
+    pub(super) fn bug_seq_skip_counts_as_dup<'a>(
+        &'a self,
+        sequence: Sequence,
+        cached: Option<&'a Answer>,
+        probe: &mut impl Probe,
+    ) -> Option<&'a Answer> {
+        let Some((highest, newest)) = self.replies.last() else {
+            return cached;
+        };
+        let was_skipped = cached.is_none() && sequence < highest;
+        if probe.flip(Bug::SeqSkipCountsAsDup, false, was_skipped) {
+            Some(newest)
+        } else {
+            cached
+        }
+    }
+
+    #[inline]
+    pub(super) fn bug_reply_forgotten_one_too_early(
+        &self,
+        kept_from: Sequence,
+        probe: &mut impl Probe,
+    ) -> Sequence {
+        let is_cached = || self.replies.get(kept_from).is_some();
+        let drops_one_more = probe.flip_with(Bug::ReplyForgottenOneTooEarly, false, is_cached);
+        Sequence(kept_from.0 + u64::from(drops_one_more))
+    }
+}
+
+impl<M: StateMachine> Frozen<M> {
+    /// Continues the snapshot from the executor's current state machine, which makes the snapshot
+    /// inconsistent. Only [`Bug::UnfrozenSnapshot`] uses this.
+    pub fn thaw(&mut self, executor: &Executor<M>) {
+        self.machine = executor.machine.clone();
+    }
+}
+
+#[inline]
+pub(super) fn bug_unknown_session_is_gone(
+    outcome: Option<Outcome>,
+    probe: &mut impl Probe,
+) -> Option<Outcome> {
+    if probe.flip(Bug::UnknownSessionIsGone, false, true) {
+        Some(Outcome::SessionGone)
+    } else {
+        outcome
+    }
+}
+
+/// Whether the bug hides a reply that was cached in `slot`, before the current leader took over.
+#[inline]
+pub(super) fn bug_dedup_in_leader_memory(
+    slot: Slot,
+    led_from: Slot,
+    probe: &mut impl Probe,
+) -> bool {
+    probe.flip(Bug::DedupInLeaderMemory, false, slot < led_from)
+}
+
+/// Hides the cached reply from the apply path, for the two bugs that deduplicate only at the leader.
+#[inline]
+pub(super) fn bug_no_dedup_at_apply<'a>(
+    cached: Option<&'a Answer>,
+    probe: &mut impl Probe,
+) -> Option<&'a Answer> {
+    cached.filter(|_| {
+        !probe.flip(Bug::DedupAtProposeOnly, false, true)
+            && !probe.flip(Bug::DedupInLeaderMemory, false, true)
+    })
+}
+
+#[inline]
+pub(super) fn bug_fuzzy_snapshot(below: Slot, probe: &mut impl Probe) -> Slot {
+    let is_one_too_low = probe.flip(Bug::FuzzySnapshot, false, below > Slot(0));
+    Slot(below.0 - u64::from(is_one_too_low))
+}
+
+#[inline]
+pub(super) fn bug_snapshot_forgets_who_asked(
+    asked: Option<Asked>,
+    probe: &mut impl Probe,
+) -> Option<Asked> {
+    let is_omitted = probe.flip(Bug::SnapshotForgetsWhoAsked, false, asked.is_some());
+    asked.filter(|_| !is_omitted)
+}
+
+#[inline]
+pub(super) fn bug_snapshot_omits_sessions(replies: usize, probe: &mut impl Probe) -> usize {
+    if probe.flip(Bug::SnapshotOmitsSessions, false, replies > 0) {
+        0
+    } else {
+        replies
+    }
+}
