@@ -164,18 +164,18 @@ impl Outbox {
     pub fn after_promise<P: Probe>(&mut self, ballot: Ballot, what: AfterPromise, probe: &mut P) {
         contract!(
             probe,
-            WaitsForWhatIsMissing,
+            AwaitedPromiseIsNotDurable,
             ballot > self.promise,
-            "{ballot} is waited for, and {} is durable",
+            "an action waits for the promise of ballot {ballot}, but ballot {} is already durable",
             self.promise
         );
         contract!(
             probe,
-            WhatIsDurableHoldsNobodyUp,
+            DurablePromiseReleasesActions,
             self.after_promise
                 .iter()
                 .all(|(held, _)| *held > self.promise),
-            "something waits for a promise up to {}, which is durable",
+            "an action is still queued although its promise is covered by the durable ballot {}",
             self.promise
         );
         self.after_promise.retain(|(held, _)| *held >= ballot);
@@ -193,9 +193,9 @@ impl Outbox {
     pub fn after_record<P: Probe>(&mut self, lsn: Lsn, ack: Ack, probe: &mut P) {
         contract!(
             probe,
-            AnswersWaitForTheirRecord,
+            AckWaitsForItsRecord,
             lsn == self.appended,
-            "an answer waits for record {}, the last is {}",
+            "an acknowledgement waits for record {}, but the record just appended is {}",
             lsn.0,
             self.appended.0
         );
@@ -220,7 +220,7 @@ impl Outbox {
             probe,
             DurablePromisesIncrease,
             ballot >= self.promise,
-            "{ballot} became durable after {}",
+            "the durable promise fell from ballot {} to ballot {ballot}",
             self.promise
         );
         self.promise = self.promise.max(ballot);
@@ -238,9 +238,9 @@ impl Outbox {
     pub fn on_durable<P: Probe>(&mut self, lsn: Lsn, ready: &mut Vec<Ack>, probe: &mut P) {
         contract!(
             probe,
-            DurableWasAppended,
+            DurableRecordWasAppended,
             lsn <= self.appended,
-            "record {} is durable, and {} were appended",
+            "record {} is reported durable, but only {} records were appended",
             lsn.0,
             self.appended.0
         );
@@ -248,9 +248,9 @@ impl Outbox {
             probe,
             DurabilityMonotonic,
             lsn >= self.durable,
-            "record {} became durable after {}",
-            lsn.0,
-            self.durable.0
+            "the last durable record fell from {} to {}",
+            self.durable.0,
+            lsn.0
         );
         self.durable = self.durable.max(lsn);
         // An ack for a record that was already durable may stand behind one that is not: order is
@@ -355,13 +355,13 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract WaitsForWhatIsMissing")]
+    #[should_panic(expected = "contract AwaitedPromiseIsNotDurable")]
     fn waiting_for_a_durable_promise_breaks_a_contract() {
         Outbox::new(HIGH).after_promise(LOW, AfterPromise::Campaign, &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract WhatIsDurableHoldsNobodyUp")]
+    #[should_panic(expected = "contract DurablePromiseReleasesActions")]
     fn waiting_on_when_a_promise_is_durable_breaks_a_contract() {
         let mut outbox = Outbox {
             after_promise: [(LOW, AfterPromise::Campaign)].into(),
@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract AnswersWaitForTheirRecord")]
+    #[should_panic(expected = "contract AckWaitsForItsRecord")]
     fn waiting_for_a_record_that_is_not_appended_breaks_a_contract() {
         Outbox::default().after_record(Lsn(1), ACK, &mut Full::default());
     }
@@ -402,7 +402,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract DurableWasAppended")]
+    #[should_panic(expected = "contract DurableRecordWasAppended")]
     fn durability_of_nothing_breaks_a_contract() {
         Outbox::default().on_durable(Lsn(1), &mut Vec::new(), &mut Full::default());
     }

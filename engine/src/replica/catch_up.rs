@@ -25,9 +25,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let target = self.librarian.target();
         contract!(
             self.probe,
-            WhoLagsAsks,
+            LaggingReplicaCatchesUp,
             from >= target || self.librarian.source().is_some(),
-            "somebody knows all below {target} to be chosen, this node all below {from}, and it asks nobody"
+            "the commit index is {from} and a peer reported {target}, but no catch-up request is \
+             in flight"
         );
     }
 
@@ -42,11 +43,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.bug_repair_from_undecided_copy(slot, &mut values);
         contract!(
             self.probe,
-            PagesAreBounded,
+            CatchUpReplyIsBounded,
             values.len() <= 1 || bytes_of(&values) <= u64::from(self.config.message_bytes),
-            "{} values of {} bytes make a page",
+            "a catch-up reply with {} values has {} bytes, above the limit of {}",
             values.len(),
-            bytes_of(&values)
+            bytes_of(&values),
+            self.config.message_bytes
         );
         if !values.is_empty() {
             fx.sends.push((

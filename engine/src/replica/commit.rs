@@ -75,7 +75,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ChosenQuorumsMatchValue,
             same,
-            "two values are chosen in slot {slot}"
+            "the replica learned two different chosen values for slot {slot}"
         );
         if !same {
             fx.halt = Some(Halt::TwoValuesChosen(slot));
@@ -114,9 +114,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         contract!(
             self.probe,
-            NobodyLeadsWhoIsOverruled,
+            OverruledLeaderStepsDown,
             !overruled || self.elector.leads().is_none(),
-            "slot {slot} is chosen with another value than this leader's, and it goes on"
+            "slot {slot} was chosen with a value that this leader did not propose, but it is \
+             still leading"
         );
     }
 
@@ -133,18 +134,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
             contract!(
                 self.probe,
-                SnapshotsComeWhenDue,
+                DueSnapshotIsTaken,
                 !is_due || self.awaits_snapshot() || self.lost.is_some(),
-                "a snapshot is due behind slot {slot}, and none is taken"
+                "a snapshot was due after slot {slot}, but none was started"
             );
         }
         let below = self.learner.chosen_below();
         let held = [self.executor.applied_below(), self.librarian.end()];
         contract!(
             self.probe,
-            AppliedIsWhatIsChosen,
+            AppliedIndexMatchesCommitIndex,
             held == [below; 2],
-            "{below} slots are chosen, {} applied and {} shelved",
+            "the commit index {below}, the applied index {} and the end of the chosen log {} are \
+             not all equal",
             held[0],
             held[1]
         );

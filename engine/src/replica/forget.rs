@@ -91,10 +91,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let snapshot = frozen.snapshot();
         contract!(
             self.probe,
-            ASnapshotSaysItAll,
+            SnapshotRestoresState,
             self.load(&snapshot.state)
                 .is_ok_and(|loaded| frozen.is_where(&loaded)),
-            "whoever goes on from the snapshot below {} is not where this replica was",
+            "loading the snapshot at slot {} does not restore the state from which it was taken",
             snapshot.below
         );
         let applied = self.executor.applied_below();
@@ -118,9 +118,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let chosen = self.learner.chosen_below();
         contract!(
             self.probe,
-            SnapshotsAreFinished,
+            LocalSnapshotIsNotInterrupted,
             !self.awaits_snapshot() || snapshot.below > chosen,
-            "a snapshot of its own takes the place of one that is being written"
+            "a local snapshot at slot {} replaces a snapshot that is still being written",
+            snapshot.below
         );
         self.frozen = None;
         let wanted = &mut self.snapshots.wanted;
@@ -162,17 +163,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         contract!(
             self.probe,
-            NothingOvertakesASnapshot,
+            NoInstallDuringSnapshotWrite,
             !self.awaits_snapshot(),
-            "goes on from a snapshot below {}, and another is being written",
+            "the snapshot at slot {} is installed while another snapshot is being written",
             snapshot.below
         );
         let (below, chosen) = (snapshot.below, self.learner.chosen_below());
         contract!(
             self.probe,
-            InstallsWhatItLacks,
+            InstalledSnapshotIsNewer,
             below > chosen,
-            "goes on from a snapshot below {below}, and knows all below {chosen}"
+            "the installed snapshot at slot {below} is not ahead of the commit index {chosen}"
         );
         // It lags, so others have led.
         self.step_down(now, fx);

@@ -31,7 +31,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.reads
                 .rounds()
                 .all(|its| its <= confirmed || its >= round),
-            "round {round} begins, and a read waits for an earlier one that is not confirmed"
+            "heartbeat round {round} starts while a read waits for an earlier, unconfirmed round"
         );
         let chosen_below = self.learner.chosen_below();
         let chosen_below = self.bug_commit_point_over_hole(chosen_below);
@@ -117,9 +117,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             let led = self.led;
             contract!(
                 self.probe,
-                AnswersCountWhereTheyBelong,
+                HeartbeatReplyMatchesBallot,
                 led == Some(ballot),
-                "{from} answers {ballot}, and {} is led",
+                "a heartbeat reply from {from} for ballot {ballot} was counted by the leader of \
+                 {}",
                 OrNothing(led)
             );
             self.proposer.on_heartbeat_reply(from, round);

@@ -25,9 +25,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         contract!(
             self.probe,
-            NothingIsLeftBetweenSteps,
+            ScratchBuffersAreEmpty,
             self.acks.is_empty() && self.known.is_empty(),
-            "{} votes and {} values wait for nothing",
+            "{} acknowledgements and {} chosen values were left unprocessed after a step",
             self.acks.len(),
             self.known.len()
         );
@@ -52,9 +52,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         ];
         contract!(
             self.probe,
-            AlarmsAreNear,
+            DeadlinesAreBounded,
             alarms.iter().flatten().all(|alarm| *alarm <= last),
-            "at {now:?} the elector, the leader, the proposer and the librarian wake up at {alarms:?}"
+            "a timer is too far ahead of {now:?}: the election, heartbeat, proposer and catch-up \
+             deadlines are {alarms:?}"
         );
     }
 
@@ -71,38 +72,38 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         contract!(
             self.probe,
-            ProposesWhatItStrivesFor,
+            ProposerMatchesElectionState,
             is_at_it,
-            "the elector {stand}, and the proposer is at something else"
+            "the replica {stand}, but its proposer is in a different phase or ballot"
         );
         contract!(
             self.probe,
-            WhoLostVotesLeadsNobody,
+            RepairingReplicaDoesNotLead,
             self.lost.is_none() || !self.strives(),
-            "has lost votes, and {stand}"
+            "the replica {stand} although its corrupt log is not repaired yet"
         );
         let (promised, durable) = (self.acceptor.promised(), self.outbox.promise());
         contract!(
             self.probe,
             PromiseIsKept,
             promised >= durable,
-            "goes by the promise {promised}, and {durable} is durable"
+            "the acceptor's promise {promised} is below the durable promise {durable}"
         );
         // Whoever repairs itself may depose the leader that it follows.
         let followed = self.elector.followed().filter(|_| self.lost.is_none());
         contract!(
             self.probe,
-            FollowsNobodyBelowItsPromise,
+            FollowedBallotIsNotBelowPromise,
             followed.is_none_or(|followed| followed >= promised),
-            "follows {}, having promised {promised}",
+            "the replica still follows ballot {} after it promised the higher ballot {promised}",
             OrNothing(followed)
         );
         let queued = self.proposer.queued();
         contract!(
             self.probe,
-            QueuesForALeader,
+            OnlyLeaderQueuesCommands,
             queued == 0 || self.elector.leads().is_some(),
-            "{queued} commands are queued, and nothing is led"
+            "{queued} commands are queued on a replica that is not the leader"
         );
         match self.proposer.phase() {
             Phase::Idle => {}
@@ -110,9 +111,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 let below = self.learner.chosen_below();
                 contract!(
                     self.probe,
-                    AsksForAllThatIsOpen,
+                    PrepareCoversUncommittedSlots,
                     *from <= below,
-                    "asks for votes from slot {from} on, and knows what is chosen below {below}"
+                    "phase 1 starts at slot {from}, which skips uncommitted slots from the commit \
+                     index {below}"
                 );
             }
             Phase::Leading(lead) => self.leads_in_order(lead),
@@ -125,15 +127,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let most = self.config.queue;
         contract!(
             self.probe,
-            TheQueueIsBounded,
+            CommandQueueIsBounded,
             queued <= most,
-            "{queued} commands are queued, of {most} at most"
+            "the command queue has {queued} entries, above the limit of {most}"
         );
         contract!(
             self.probe,
             WaitingReadsAreBounded,
             reads <= most,
-            "{reads} reads wait, of {most} at most"
+            "the read queue has {reads} entries, above the limit of {most}"
         );
     }
 
@@ -146,9 +148,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let (owed, most) = (self.outbox.owed(), self.backlog_max());
         contract!(
             self.probe,
-            TheBacklogIsBounded,
+            DiskBacklogIsBounded,
             owed <= most.saturating_add(brought) as u64,
-            "{owed} records of up to {} bytes wait for the disk, and {most} have room, with {brought} new ones",
+            "{owed} records of up to {} bytes are not durable yet, above the limit of {most} plus \
+             {brought} from the last message",
             self.config.batch_bytes
         );
     }
@@ -161,15 +164,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             LeadsUnderADurablePromise,
             durable >= lead.ballot,
-            "leads {}, and {durable} is durable",
+            "the replica leads at ballot {}, but its durable promise is only {durable}",
             lead.ballot
         );
         let (next, end) = (self.proposer.next(), self.learner.chosen_end());
         contract!(
             self.probe,
-            NextSlotIsOpen,
+            NextSlotIsNotChosen,
             next >= Some(end),
-            "proposes next in slot {}, and knows what is chosen up to {end}",
+            "the leader's next free slot is {}, but it knows of chosen slots up to {end}",
             OrNothing(next)
         );
         let (places, tallied) = (lead.places(), self.learner.tallied());
@@ -177,28 +180,29 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             WindowIsBounded,
             places as u64 <= self.config.window,
-            "{places} values are on their way in a window of {}",
+            "{places} proposals are in flight, above the window size of {}",
             self.config.window
         );
         let reach = lead.reach();
         contract!(
             self.probe,
-            TheWindowIsShort,
+            WindowSpanIsBounded,
             reach <= REACH_MAX,
-            "the values on their way are in {reach} slots, and {REACH_MAX} are the most"
+            "the proposals in flight span {reach} slots, above the limit of {REACH_MAX}"
         );
         let (first, below) = (lead.on_their_way().next(), self.learner.chosen_below());
         contract!(
             self.probe,
-            PlacesAreGivenBack,
+            CommittedSlotsLeaveWindow,
             first.is_none_or(|(slot, _)| slot >= below),
-            "all slots below {below} are chosen, and one of them has its place in the window still"
+            "a slot below the commit index {below} is still in the leader's window"
         );
         contract!(
             self.probe,
-            VotesAreForProposals,
+            AcksAreForProposals,
             tallied <= places,
-            "votes are counted in {tallied} slots, and {places} values are on their way"
+            "acknowledgements are being counted for {tallied} slots, but only {places} proposals \
+             are in flight"
         );
     }
 
@@ -224,14 +228,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             NoRequestIsForgotten,
             waiting <= known,
-            "{waiting} requests wait, and {known} are queued or on their way"
+            "{waiting} requests await a reply, but only {known} commands are queued or in flight"
         );
         let leaderships = self.desk.leaderships();
         contract!(
             self.probe,
-            TheDeskForgets,
+            OldPendingRequestsAreDropped,
             leaderships <= 2,
-            "requests of {leaderships} leaderships wait"
+            "pending requests from {leaderships} ballots are kept, but the limit is 2"
         );
     }
 
@@ -240,23 +244,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let below = self.learner.chosen_below();
         contract!(
             self.probe,
-            WhatIsChosenIsReleased,
+            ChosenPrefixIsApplied,
             self.learner.ahead(below).is_none(),
-            "slot {below} is chosen, and still waits"
+            "slot {below} is chosen and next in order, but was not applied"
         );
         let first = self.acceptor.first_vote();
         contract!(
             self.probe,
-            VotesAreOfOpenSlots,
+            CommittedAcceptsAreDropped,
             first.is_none_or(|slot| slot >= below),
-            "all slots below {below} are chosen, and a vote is kept below"
+            "the acceptor still holds an accept below the commit index {below}"
         );
         let (first, snapshot) = (self.librarian.first(), self.snapshots.durable.back());
         contract!(
             self.probe,
-            WhatIsForgottenIsInASnapshot,
+            CompactedSlotsAreInSnapshot,
             first == Slot(0) || snapshot.is_some_and(|newest| newest.name.below >= first),
-            "values below {first} are forgotten, and no snapshot has them"
+            "the slots below {first} were compacted, but no durable snapshot covers them"
         );
     }
 
@@ -267,17 +271,18 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         contract!(
             self.probe,
-            ReadsWaitForALeader,
+            OnlyLeaderQueuesReads,
             self.elector.leads().is_some(),
-            "a read waits, and nothing is led"
+            "a read is queued on a replica that is not the leader"
         );
         let Read { below, round, .. } = first;
         let (applied, confirmed) = (self.executor.applied_below(), self.reads.confirmed);
         contract!(
             self.probe,
-            WhatCanBeReadIsAnswered,
+            ReadyReadsAreAnswered,
             *below > applied || *round > confirmed,
-            "a read below {below} waits for round {round}: {applied} are applied, and {confirmed} confirmed"
+            "a read with read index {below} and round {round} is unanswered, although the applied \
+             index is {applied} and round {confirmed} is confirmed"
         );
     }
 }

@@ -199,9 +199,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let now = now.mono;
         contract!(
             self.probe,
-            PeersKeepToTheProtocol,
+            HandledMessageIsValid,
             self.is_credible(from, &message),
-            "{from} says {message:?}, having seen {}",
+            "the replica, whose highest known ballot is {}, was handed an invalid message from \
+             {from}: {message:?} should have been dropped",
             self.seen
         );
         match message {
@@ -405,7 +406,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             LeaderHoldsItsPromise,
             promised == ballot,
-            "leads at {ballot}, having promised {promised}"
+            "the replica leads at ballot {ballot}, but has promised ballot {promised}"
         );
     }
 

@@ -122,7 +122,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             PromiseIsDurableFirst,
             self.outbox.has_promise(ballot),
-            "{ballot} is not durable, and what waits for it goes on"
+            "an action that needs the promise of ballot {ballot} ran before that promise was \
+             durable"
         );
         match what {
             AfterPromise::Promise(to, message) => {
@@ -274,7 +275,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             OneBVotesWithinPromise,
             page.iter().all(within),
-            "reports a vote above its promise {promised}"
+            "a promise for ballot {promised} reports an accept at a higher ballot"
         );
         self.bug_promise_omits_votes_in_flight(&mut page);
         self.bug_promise_reports_promised_as_accepted(&mut page);
@@ -335,9 +336,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.learner.lead(ballot, &mut self.probe);
         contract!(
             self.probe,
-            ReadsAreOfOneLeadership,
+            NewLeaderHasNoQueuedReads,
             self.reads.queue.is_empty(),
-            "{} reads of before wait as {ballot} begins to lead",
+            "{} reads from an earlier ballot are still queued when the replica becomes leader at \
+             ballot {ballot}",
             self.reads.queue.len()
         );
         self.reads.restart();

@@ -22,7 +22,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ProposalsAboveChosen,
             !self.learner.is_chosen(slot),
-            "slot {slot} is chosen, and proposed again at {ballot}"
+            "the leader proposed at ballot {ballot} in slot {slot}, which it knows to be chosen"
         );
         self.leads_at_its_promise(ballot);
         self.proposer
@@ -42,9 +42,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let cast = self.acceptor.vote(slot).map(|cast| cast.ballot);
         contract!(
             self.probe,
-            LeadersVoteForTheirOwn,
+            LeaderAcceptsItsProposal,
             cast == Some(ballot),
-            "proposes in slot {slot} at {ballot}, and its own vote is at {}",
+            "the leader proposed in slot {slot} at ballot {ballot}, but its own acceptor has \
+             accepted {} there",
             OrNothing(cast)
         );
         self.bug_leader_self_ack_before_fsync(now, ballot, slot);

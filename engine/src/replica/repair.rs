@@ -112,10 +112,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let applied = self.executor.applied_below();
         contract!(
             self.probe,
-            NothingIsMissingOnceRepaired,
+            RepairCoversLostSlots,
             bound.is_some_and(|(_, end)| applied >= end),
-            "a voter again with all slots below {applied}, and a leadership above was told of slots \
-             below {}",
+            "the log repair ended at applied index {applied}, but the index that it had to reach \
+             is {}",
             OrNothing(bound.map(|(_, end)| end))
         );
         if let Some((ballot, below)) = bound {

@@ -47,10 +47,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     let slot = self.executor.applied_below();
                     contract!(
                         self.probe,
-                        OnlyWhatWasOpenIsGone,
+                        GoneSessionWasRegistered,
                         outcome != Outcome::SessionGone
                             || session < SessionId::at(Place { slot, index: 0 }),
-                        "calls session {} gone, and has applied the slots below {slot} alone",
+                        "session {} is reported gone, but its registration is not below the \
+                         applied index {slot}",
                         session.0
                     );
                     fx.replies.push((from, Reply { to: id, outcome }));
@@ -148,7 +149,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ReadIndexCoversRecovery,
             below >= recovered_end,
-            "a read below {below}, and phase 1 reported up to {recovered_end}"
+            "read index {below} is below {recovered_end}, the end of the slots recovered in phase \
+             1"
         );
         let idle = self.reads.confirmed == self.reads.round;
         let begun = self.reads.round;
@@ -159,7 +161,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ReadsWaitForALaterRound,
             round > begun,
-            "a read waits for round {round}, and {begun} began before it came"
+            "a read relies on heartbeat round {round}, but round {begun} had started before the \
+             read arrived"
         );
         self.reads.queue.push_back(Read {
             from,
@@ -193,7 +196,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ReadsAreConfirmedByAQuorum,
             self.quorum.is_reached(answers),
-            "round {round} is confirmed by {} nodes",
+            "heartbeat round {round} was confirmed by {} replicas, which is not a quorum",
             answers.len()
         );
         self.reads.confirmed = round;
@@ -221,7 +224,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.probe,
                 ReadSeesItsIndex,
                 below >= read.below,
-                "a read below {} is answered below {below}",
+                "stale read: read index {}, applied index {below}",
                 read.below
             );
             if bytes >= READ_BYTES {
@@ -249,7 +252,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.probe,
                 ReplySentIsAllowed,
                 place.slot < below,
-                "a reply of slot {}, and the next to apply is {below}",
+                "a reply is sent for slot {}, which is not below the applied index {below}",
                 place.slot
             );
         }

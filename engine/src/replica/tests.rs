@@ -64,7 +64,7 @@ fn leader(bug: Option<Bug>, recovered_end: Slot) -> (Replica<KeyValue, Full>, Ef
 }
 
 #[test]
-#[should_panic(expected = "contract PagesAreBounded")]
+#[should_panic(expected = "contract CatchUpReplyIsBounded")]
 fn a_page_of_votes_beside_what_is_chosen_breaks_a_contract() {
     let (mut replica, mut fx) = replica(Some(Bug::RepairFromUndecidedCopy));
     replica.config.message_bytes = 1;
@@ -196,7 +196,7 @@ fn a_second_copy_of_an_answer_asks_for_nothing() {
 }
 
 #[test]
-#[should_panic(expected = "contract LeadersVoteForTheirOwn")]
+#[should_panic(expected = "contract LeaderAcceptsItsProposal")]
 fn a_leader_without_a_vote_of_its_own_breaks_a_contract() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     replica.outbox = Outbox::default();
@@ -204,7 +204,7 @@ fn a_leader_without_a_vote_of_its_own_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract AnswersCountWhereTheyBelong")]
+#[should_panic(expected = "contract HeartbeatReplyMatchesBallot")]
 fn an_answer_to_an_earlier_leadership_that_counts_breaks_a_contract() {
     let (mut replica, mut fx) = leader(Some(Bug::AnswerOfAnyLeadership), Slot(0));
     replica.led = Some(BALLOT);
@@ -301,7 +301,7 @@ fn an_acknowledgement_without_a_vote_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract VotesCountUnderADurablePromise")]
+#[should_panic(expected = "contract AckNeedsDurablePromise")]
 fn an_acknowledgement_without_a_promise_breaks_a_contract() {
     acknowledges_a_vote_that_was_never_cast(false);
 }
@@ -315,7 +315,7 @@ fn a_log_that_knows_more_than_the_learner_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract AppliedIsWhatIsChosen")]
+#[should_panic(expected = "contract AppliedIndexMatchesCommitIndex")]
 fn a_slot_that_is_skipped_breaks_a_contract() {
     let (mut replica, mut fx) = replica(None);
     replica.learner.resume(Slot(2), &mut replica.probe);
@@ -477,7 +477,7 @@ fn what_phase_1_brought_back_keeps_to_the_window() {
 }
 
 #[test]
-#[should_panic(expected = "contract FollowsNobodyWhoIsDeposed")]
+#[should_panic(expected = "contract DeposedLeaderIsNotFollowed")]
 fn a_deposed_leader_that_is_followed_breaks_a_contract() {
     let (mut replica, mut fx) = replica(None);
     replica
@@ -491,7 +491,7 @@ fn a_deposed_leader_that_is_followed_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract ReadsAreOfOneLeadership")]
+#[should_panic(expected = "contract NewLeaderHasNoQueuedReads")]
 fn reads_that_outlive_a_leadership_break_a_contract() {
     let (mut replica, mut fx) = leader(Some(Bug::ReadsSurviveStepDown), Slot(0));
     let operation = [].into();
@@ -533,7 +533,7 @@ fn what_waits_for_a_disk_is_bounded_in_bytes() {
 }
 
 #[test]
-#[should_panic(expected = "contract NothingIsMissingOnceRepaired")]
+#[should_panic(expected = "contract RepairCoversLostSlots")]
 fn a_repair_that_no_leadership_ends_breaks_a_contract() {
     let (mut replica, _) = replica(None);
     replica.lost = Some(Lost {

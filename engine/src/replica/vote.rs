@@ -50,9 +50,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             let promised = self.acceptor.promised();
             contract!(
                 self.probe,
-                FollowsNobodyWhoIsDeposed,
+                DeposedLeaderIsNotFollowed,
                 ballot >= promised,
-                "follows {ballot}, having promised {promised}"
+                "the replica starts to follow ballot {ballot} after it promised the higher ballot \
+                 {promised}"
             );
             self.step_down(now, fx);
             self.elector.on_leader(ballot, now, &mut self.probe);
@@ -157,7 +158,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             LoggedChosenMonotonic,
             chosen >= self.logged_chosen,
-            "{chosen}, and the log says {}",
+            "the commit index {chosen} is below the logged commit index {}",
             self.logged_chosen
         );
         if chosen.since(self.logged_chosen) >= CHOSEN_HINT_EVERY {
@@ -197,9 +198,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             };
             contract!(
                 self.probe,
-                VotesCountUnderADurablePromise,
+                AckNeedsDurablePromise,
                 self.outbox.has_promise(ballot),
-                "answers for votes at {ballot}, and no promise of it is durable"
+                "accepts at ballot {ballot} are acknowledged before the promise of that ballot is \
+                 durable"
             );
             if to == self.config.node {
                 for ack in run {
@@ -216,7 +218,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     self.probe,
                     TwoBMessageHasVote,
                     self.has_voted(*slot, ballot),
-                    "says that it voted in slot {slot} at {ballot}"
+                    "the replica acknowledged slot {slot} at ballot {ballot} without a durable \
+                     accept"
                 );
             }
             fx.sends

@@ -126,20 +126,21 @@ impl Acceptor {
             probe,
             VotePrecedesMaxBal,
             ballot <= self.promised,
-            "a vote at {ballot} in slot {slot} above the promise {}",
+            "slot {slot} is accepted at ballot {ballot}, above the promised ballot {}",
             self.promised
         );
         contract!(
             probe,
-            VotedBallotsIncrease,
+            AcceptedBallotsIncrease,
             self.votes.get(slot).is_none_or(|old| old.ballot < ballot),
-            "a second vote in slot {slot} at {ballot}, not above the first"
+            "slot {slot} is accepted again at ballot {ballot}, which is not above its earlier \
+             accept"
         );
         contract!(
             probe,
-            VotesAboveTruncationPoint,
+            AcceptsAboveTruncationPoint,
             slot >= self.truncated,
-            "a vote in slot {slot}, and all below {} are chosen",
+            "slot {slot} is accepted, but it is below the acceptor's truncation point {}",
             self.truncated
         );
         probe.fact(|| Fact::Voted {
@@ -179,7 +180,7 @@ impl Acceptor {
             probe,
             LogTruncationPointMonotonic,
             slot >= self.truncated,
-            "the truncation point falls from {} to {slot}",
+            "the acceptor's truncation point moved back from slot {} to slot {slot}",
             self.truncated
         );
         self.truncated = slot;
@@ -340,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract VotesAboveTruncationPoint")]
+    #[should_panic(expected = "contract AcceptsAboveTruncationPoint")]
     fn a_vote_in_a_forgotten_slot_breaks_its_contract() {
         let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
         acceptor.forget_below(Slot(3), &mut Full::default());
@@ -357,7 +358,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract VotedBallotsIncrease")]
+    #[should_panic(expected = "contract AcceptedBallotsIncrease")]
     fn a_second_vote_at_a_ballot_breaks_its_contract() {
         let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
         acceptor.cast(ballot(2), Slot(0), value("a"), Lsn(1), &mut Full::default());

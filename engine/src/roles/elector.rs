@@ -44,7 +44,7 @@ impl Display for Stand {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Following => f.write_str("follows"),
-            Self::Canvassing { ballot, .. } => write!(f, "canvasses for {ballot}"),
+            Self::Canvassing { ballot, .. } => write!(f, "runs a pre-vote for ballot {ballot}"),
             Self::Campaigning(ballot) => write!(f, "campaigns at {ballot}"),
             Self::Leading(ballot) => write!(f, "leads at {ballot}"),
         }
@@ -144,9 +144,9 @@ impl Elector {
         }
         contract!(
             probe,
-            FollowsAnother,
+            FollowedLeaderIsAPeer,
             ballot.node != self.me,
-            "follows itself at {ballot}, and leads {}",
+            "the replica starts to follow its own ballot {ballot} while it leads {}",
             OrNothing(self.leads())
         );
         self.leader = Some(ballot);
@@ -176,9 +176,9 @@ impl Elector {
         if ballot.node != self.me {
             contract!(
                 probe,
-                LeaderPromisesNobody,
+                LeaderStepsDownBeforePromising,
                 self.leads().is_none(),
-                "promises {ballot} to another and leads {}",
+                "the replica promised ballot {ballot} to a peer while still leading at ballot {}",
                 OrNothing(self.leads())
             );
             self.leader = None;
@@ -233,14 +233,15 @@ impl Elector {
             probe,
             CampaignsAtItsOwnBallot,
             ballot.node == self.me,
-            "{} campaigns at {ballot}",
+            "{} campaigns at ballot {ballot}, which belongs to another replica",
             self.me
         );
         contract!(
             probe,
             NoBallotIsUsedTwice,
             ballot > self.campaigned,
-            "campaigns at {ballot} after {}",
+            "the replica campaigns at ballot {ballot}, which is not above its earlier campaign at \
+             {}",
             self.campaigned
         );
         self.campaigned = ballot;
@@ -267,7 +268,8 @@ impl Elector {
             probe,
             LeadsAfterItsCampaign,
             self.stand == Stand::Campaigning(ballot),
-            "leads at {ballot}, and so far it {}",
+            "the replica becomes leader at ballot {ballot} while it {}, without a campaign at \
+             that ballot",
             self.stand
         );
         // The first answers take as long as the promises did.
@@ -285,9 +287,9 @@ impl Elector {
         let strove = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
         contract!(
             probe,
-            StepsDownFromStrifeAlone,
+            OnlyLeaderOrCandidateStepsDown,
             strove,
-            "steps down, and so far it {}",
+            "the replica steps down while it {}, although it is neither leader nor candidate",
             self.stand
         );
         self.stand = Stand::Following;
@@ -334,9 +336,9 @@ impl Elector {
         let granted = NodeSet::from_iter([self.me]);
         contract!(
             probe,
-            CanvassesAboveItsLeader,
+            PreVoteBallotIsAboveLeader,
             self.leader < Some(next),
-            "canvasses for {next} after following {}",
+            "the pre-vote ballot {next} is not above the last leader's ballot {}",
             OrNothing(self.leader)
         );
         self.leader = None;
@@ -521,13 +523,13 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract FollowsAnother")]
+    #[should_panic(expected = "contract FollowedLeaderIsAPeer")]
     fn following_oneself_breaks_a_contract() {
         elector().on_leader(ballot(1, 0), Mono(0), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract LeaderPromisesNobody")]
+    #[should_panic(expected = "contract LeaderStepsDownBeforePromising")]
     fn a_leader_that_promises_another_breaks_a_contract() {
         let mut elector = elector();
         elector.lead(ballot(1, 0), Mono(0), &mut ());
@@ -556,13 +558,13 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract StepsDownFromStrifeAlone")]
+    #[should_panic(expected = "contract OnlyLeaderOrCandidateStepsDown")]
     fn a_follower_that_steps_down_breaks_a_contract() {
         elector().step_down(Mono(0), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract CanvassesAboveItsLeader")]
+    #[should_panic(expected = "contract PreVoteBallotIsAboveLeader")]
     fn a_canvass_below_the_leader_breaks_a_contract() {
         let mut elector = elector();
         elector.on_leader(ballot(5, 1), Mono(0), &mut Full::default());

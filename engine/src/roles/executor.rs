@@ -199,7 +199,7 @@ impl<M: StateMachine> Executor<M> {
             probe,
             AppliedPrefixIsContiguous,
             slot == self.applied_below,
-            "slot {slot} is applied after {}",
+            "slot {slot} is applied out of order: the applied index is {}",
             self.applied_below
         );
         self.applied_below = slot.next();
@@ -211,9 +211,9 @@ impl<M: StateMachine> Executor<M> {
         let entered = self.applied_below;
         contract!(
             probe,
-            AppliesTheEnteredSlot,
+            CommandBelongsToCurrentSlot,
             place.slot.next() == entered,
-            "a command of slot {}, and the next is {entered}",
+            "a command of slot {} is executed, but the current slot is the one before {entered}",
             place.slot
         );
         match command {
@@ -272,13 +272,14 @@ impl<M: StateMachine> Executor<M> {
             probe,
             ReplyInReplyCacheIsAllowed,
             slot < below,
-            "a reply of slot {slot}, and the next to apply is {below}"
+            "a cached reply is from slot {slot}, which is not below the applied index {below}"
         );
         contract!(
             probe,
-            RepliesAreOfTheirRequest,
+            CachedReplyMatchesRequest,
             known.gave(sequence, answer.place, &answer.result),
-            "request {} of session {} is answered with what another gave in slot {slot}",
+            "request {} of session {} is answered with the cached reply of another request, from \
+             slot {slot}",
             sequence.0,
             session.0
         );
@@ -336,9 +337,9 @@ impl<M: StateMachine> Executor<M> {
         if let Some(waiting) = self.unused.get(&asked) {
             contract!(
                 probe,
-                OpenSessionsAreGivenOut,
+                RegistrationReturnsOpenSession,
                 self.sessions.contains_key(waiting),
-                "session {} is closed, and waits for the client that asked for it",
+                "a repeated registration returns session {}, which is closed",
                 waiting.0
             );
             return *waiting;
@@ -360,9 +361,9 @@ impl<M: StateMachine> Executor<M> {
                 let rank = |id| (self.sessions.get(id).map(|session| session.active), *id);
                 contract!(
                     probe,
-                    TheIdlestSessionGoes,
+                    LeastRecentSessionIsEvicted,
                     self.sessions.keys().all(|id| rank(id) >= rank(&victim)),
-                    "session {} goes, and another one comes first",
+                    "session {} is evicted, but it is not the least recently used session",
                     victim.0
                 );
                 self.close(victim);
@@ -370,9 +371,9 @@ impl<M: StateMachine> Executor<M> {
         }
         contract!(
             probe,
-            SessionsAreAskedFor,
+            SessionsNeedRegistration,
             asked.is_some(),
-            "session {} is opened, and nobody registered",
+            "session {} is opened without a registration command",
             id.0
         );
         let fresh = Session {
@@ -390,7 +391,7 @@ impl<M: StateMachine> Executor<M> {
             probe,
             SessionsAreBounded,
             open <= most,
-            "{open} sessions are open, of {most} at most"
+            "{open} sessions are open, above the limit of {most}"
         );
         contract!(
             probe,
@@ -476,9 +477,10 @@ impl<M: StateMachine> Executor<M> {
         if let Ending::Done(place) = ended {
             contract!(
                 probe,
-                RepliesAreOfTheirRequest,
+                AppliedReplyMatchesRequest,
                 open.gave(sequence, place, &self.last.result),
-                "request {} of session {} ends as another did in slot {}",
+                "applying request {} of session {} returned the result of another request, from \
+                 slot {}",
                 sequence.0,
                 session.0,
                 place.slot
@@ -486,11 +488,12 @@ impl<M: StateMachine> Executor<M> {
         }
         contract!(
             probe,
-            SessionsWeighWhatTheyKeep,
+            SessionByteCountIsExact,
             open.weighs() == open.bytes,
-            "session {} counts {} bytes of results, and keeps others",
+            "session {} counts {} bytes of cached results, but holds {}",
             session.0,
-            open.bytes
+            open.bytes,
+            open.weighs()
         );
         exchange(&mut self.sum, before, open.digest(session));
         if last < place.slot {

@@ -58,7 +58,7 @@ impl Learner {
             probe,
             ChosenPrefixMonotonic,
             chosen_below >= self.chosen_below,
-            "{} slots are chosen, and now {chosen_below}",
+            "the commit index moved back from {} to {chosen_below}",
             self.chosen_below
         );
         self.chosen_below = chosen_below;
@@ -103,9 +103,10 @@ impl Learner {
     pub fn lead<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) {
         contract!(
             probe,
-            TalliedBallotsIncrease,
+            CountedBallotsIncrease,
             ballot > self.ballot,
-            "votes at {ballot} are counted after those at {}",
+            "the learner starts to count ballot {ballot}, which is not above the previous ballot \
+             {}",
             self.ballot
         );
         self.ballot = ballot;
@@ -131,7 +132,7 @@ impl Learner {
             probe,
             ChosenAtOneBallot,
             ballot == self.ballot,
-            "a vote in slot {slot} at {ballot} counts at {}",
+            "an acknowledgement of slot {slot} at ballot {ballot} is counted for ballot {}",
             self.ballot
         );
         let tally = self.tallies.get_or_default(slot);
@@ -144,7 +145,7 @@ impl Learner {
                 probe,
                 ChosenMeansQuorum,
                 quorum.is_reached(tally.voters),
-                "slot {slot} is chosen with {} of the {} votes that a quorum takes",
+                "slot {slot} is committed with accepts from {} replicas, but a quorum is {}",
                 tally.voters.len(),
                 quorum.size()
             );
@@ -172,7 +173,7 @@ impl Learner {
             probe,
             ChosenOnce,
             !self.is_chosen(slot),
-            "slot {slot} is chosen again"
+            "slot {slot} is marked as chosen for a second time"
         );
         probe.fact(|| Fact::Chosen {
             slot,
@@ -187,9 +188,9 @@ impl Learner {
         let (slot, _) = self.ahead.first()?;
         contract!(
             probe,
-            ChosenAreReleasedOnce,
+            ChosenSlotIsReleasedOnce,
             slot >= self.chosen_below,
-            "slot {slot} waits to be released, and {} are",
+            "slot {slot} is waiting to be applied, but it is below the commit index {}",
             self.chosen_below
         );
         let must_wait = slot != self.chosen_below;
@@ -298,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract TalliedBallotsIncrease")]
+    #[should_panic(expected = "contract CountedBallotsIncrease")]
     fn a_ballot_counted_twice_breaks_its_contract() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
@@ -308,7 +309,8 @@ mod tests {
 
     #[test]
     #[should_panic(
-        expected = "contract ChosenMeansQuorum: slot 0 is chosen with 1 of the 2 votes that a quorum takes"
+        expected = "contract ChosenMeansQuorum: slot 0 is committed with accepts from 1 replicas, \
+                    but a quorum is 2"
     )]
     fn one_voter_counted_twice_breaks_a_contract() {
         let (mut learner, mut probe) = (
@@ -329,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract ChosenAreReleasedOnce")]
+    #[should_panic(expected = "contract ChosenSlotIsReleasedOnce")]
     fn a_slot_released_again_breaks_its_contract() {
         let mut learner = Learner::new(Slot(4));
         learner.ahead.insert(Slot(3), value("a"));

@@ -160,7 +160,7 @@ impl Librarian {
             probe,
             ChosenPrefixIsContiguous,
             slot == self.chosen.end(),
-            "slot {slot} is shelved after {}",
+            "slot {slot} is appended to the chosen log, but the next slot of that log is {}",
             self.chosen.end()
         );
         self.chosen.push(value);

@@ -35,7 +35,7 @@ const fn command() -> Queued {
 }
 
 #[test]
-#[should_panic(expected = "contract ProposesWhatItStrivesFor")]
+#[should_panic(expected = "contract ProposerMatchesElectionState")]
 fn a_leader_whose_proposer_has_resigned_breaks_a_contract() {
     broken(|replica| drop(replica.proposer.resign(&mut replica.probe)));
 }
@@ -47,7 +47,7 @@ fn a_promise_that_is_durable_and_forgotten_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract FollowsNobodyBelowItsPromise")]
+#[should_panic(expected = "contract FollowedBallotIsNotBelowPromise")]
 fn a_leader_that_is_followed_after_a_promise_to_another_breaks_a_contract() {
     broken(|replica| {
         let next = BALLOT.next_for(NodeId(1));
@@ -72,7 +72,7 @@ fn more_on_its_way_than_the_window_has_places_for_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract TheWindowIsShort")]
+#[should_panic(expected = "contract WindowSpanIsBounded")]
 fn a_leader_that_runs_away_from_an_open_slot_breaks_a_contract() {
     broken(|replica| {
         for slot in [0, REACH_MAX].map(Slot) {
@@ -83,7 +83,7 @@ fn a_leader_that_runs_away_from_an_open_slot_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract AsksForAllThatIsOpen")]
+#[should_panic(expected = "contract PrepareCoversUncommittedSlots")]
 fn a_candidate_that_leaves_out_an_open_slot_breaks_a_contract() {
     broken(|replica| {
         let next = BALLOT.next_for(NodeId(0));
@@ -95,7 +95,7 @@ fn a_candidate_that_leaves_out_an_open_slot_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract PlacesAreGivenBack")]
+#[should_panic(expected = "contract CommittedSlotsLeaveWindow")]
 fn a_chosen_slot_that_keeps_its_place_breaks_a_contract() {
     broken(|replica| {
         let (value, probe) = (Value::noop(), &mut replica.probe);
@@ -115,7 +115,7 @@ fn a_request_that_waits_for_nothing_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract VotesAreForProposals")]
+#[should_panic(expected = "contract AcksAreForProposals")]
 fn votes_for_what_nobody_proposed_break_a_contract() {
     broken(|replica| {
         let probe = &mut replica.probe;
@@ -126,7 +126,7 @@ fn votes_for_what_nobody_proposed_break_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract WhatIsChosenIsReleased")]
+#[should_panic(expected = "contract ChosenPrefixIsApplied")]
 fn a_chosen_value_that_is_left_lying_breaks_a_contract() {
     broken(|replica| {
         let (value, probe) = (Value::noop(), &mut replica.probe);
@@ -136,7 +136,7 @@ fn a_chosen_value_that_is_left_lying_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract VotesAreOfOpenSlots")]
+#[should_panic(expected = "contract CommittedAcceptsAreDropped")]
 fn a_vote_that_is_kept_for_a_chosen_slot_breaks_a_contract() {
     broken(|replica| {
         let (value, probe) = (Value::noop(), &mut replica.probe);
@@ -147,13 +147,13 @@ fn a_vote_that_is_kept_for_a_chosen_slot_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract WhatIsForgottenIsInASnapshot")]
+#[should_panic(expected = "contract CompactedSlotsAreInSnapshot")]
 fn values_that_are_forgotten_without_a_snapshot_break_a_contract() {
     broken(|replica| replica.librarian.restart(Slot(3)));
 }
 
 #[test]
-#[should_panic(expected = "contract ReadsWaitForALeader")]
+#[should_panic(expected = "contract OnlyLeaderQueuesReads")]
 fn a_read_that_outlives_its_leader_breaks_a_contract() {
     broken(|replica| {
         give_up(replica);
@@ -162,19 +162,19 @@ fn a_read_that_outlives_its_leader_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract WhatCanBeReadIsAnswered")]
+#[should_panic(expected = "contract ReadyReadsAreAnswered")]
 fn a_read_that_nothing_holds_up_and_nobody_answers_breaks_a_contract() {
     broken(|replica| read_waits(replica, Slot(0)));
 }
 
 #[test]
-#[should_panic(expected = "contract AlarmsAreNear")]
+#[should_panic(expected = "contract DeadlinesAreBounded")]
 fn a_leader_that_sleeps_for_ever_breaks_a_contract() {
     broken(|replica| replica.heartbeat_at = Mono(u64::MAX));
 }
 
 #[test]
-#[should_panic(expected = "contract QueuesForALeader")]
+#[should_panic(expected = "contract OnlyLeaderQueuesCommands")]
 fn a_command_that_outlives_its_leader_breaks_a_contract() {
     broken(|replica| {
         give_up(replica);
@@ -183,7 +183,7 @@ fn a_command_that_outlives_its_leader_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract TheQueueIsBounded")]
+#[should_panic(expected = "contract CommandQueueIsBounded")]
 fn a_command_that_is_queued_without_room_breaks_a_contract() {
     broken(|replica| {
         replica.config.queue = 0;
@@ -201,7 +201,7 @@ fn a_read_that_waits_without_room_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract TheBacklogIsBounded")]
+#[should_panic(expected = "contract DiskBacklogIsBounded")]
 fn a_vote_that_a_slow_disk_has_no_room_for_breaks_a_contract() {
     let (mut replica, mut fx) = replica(None);
     for _ in 0..replica.backlog_max() + 2 {
@@ -233,7 +233,7 @@ fn a_peer_that_confirms_twice_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract NobodyLeadsWhoIsOverruled")]
+#[should_panic(expected = "contract OverruledLeaderStepsDown")]
 fn a_leader_that_is_overruled_and_goes_on_breaks_a_contract() {
     let (mut replica, mut fx) = leader(Some(Bug::OverruledLeaderGoesOn), Slot(0));
     let (mine, other) = (Value::noop(), Value([1].into()));
@@ -243,7 +243,7 @@ fn a_leader_that_is_overruled_and_goes_on_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract NothingIsLeftBetweenSteps")]
+#[should_panic(expected = "contract ScratchBuffersAreEmpty")]
 fn a_vote_that_is_acknowledged_and_kept_breaks_a_contract() {
     broken(|replica| {
         replica.acks.push(Ack {
@@ -255,7 +255,7 @@ fn a_vote_that_is_acknowledged_and_kept_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract WhoLostVotesLeadsNobody")]
+#[should_panic(expected = "contract RepairingReplicaDoesNotLead")]
 fn a_leader_that_has_lost_votes_breaks_a_contract() {
     broken(|replica| {
         replica.lost = Some(Lost {
@@ -267,7 +267,7 @@ fn a_leader_that_has_lost_votes_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract TheDeskForgets")]
+#[should_panic(expected = "contract OldPendingRequestsAreDropped")]
 fn requests_of_three_leaderships_that_wait_break_a_contract() {
     broken(|replica| {
         for round in 2..5 {
@@ -280,7 +280,7 @@ fn requests_of_three_leaderships_that_wait_break_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract NextSlotIsOpen")]
+#[should_panic(expected = "contract NextSlotIsNotChosen")]
 fn a_leader_that_does_not_skip_what_it_learned_breaks_a_contract() {
     broken(|replica| {
         let (value, probe) = (Value::noop(), &mut replica.probe);
@@ -301,7 +301,7 @@ fn a_read_whose_round_is_over_and_not_confirmed_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract InstallsWhatItLacks")]
+#[should_panic(expected = "contract InstalledSnapshotIsNewer")]
 fn a_snapshot_of_what_is_known_that_is_installed_breaks_a_contract() {
     broken(|replica| {
         let snapshot = replica.executor.save(&mut replica.probe);
@@ -310,7 +310,7 @@ fn a_snapshot_of_what_is_known_that_is_installed_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract WhoLagsAsks")]
+#[should_panic(expected = "contract LaggingReplicaCatchesUp")]
 fn a_replica_that_lags_and_asks_nobody_breaks_a_contract() {
     let (mut replica, mut fx) = leader(Some(Bug::LeaderBelowTruncationStays), Slot(0));
     replica.librarian.hear_of(Slot(1), NodeId(1));
@@ -318,7 +318,7 @@ fn a_replica_that_lags_and_asks_nobody_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract OnlyWhatWasOpenIsGone")]
+#[should_panic(expected = "contract GoneSessionWasRegistered")]
 fn a_session_that_is_gone_before_it_was_open_breaks_a_contract() {
     let (mut replica, mut fx) = leader(Some(Bug::UnknownSessionIsGone), Slot(0));
     let (slot, index) = (Slot(5), 0);

@@ -86,7 +86,7 @@ fn no_snapshot_is_due_where_none_are_wanted() {
 }
 
 #[test]
-#[should_panic(expected = "contract SnapshotsComeWhenDue")]
+#[should_panic(expected = "contract DueSnapshotIsTaken")]
 fn a_leader_that_takes_no_snapshots_breaks_a_contract() {
     let (mut replica, mut fx) = leader(Some(Bug::LeaderTakesNoSnapshots), Slot(0));
     replica.config.snapshot_slots = 1;
@@ -104,14 +104,14 @@ fn saving() -> (Replica<KeyValue, Full>, Effects, Snapshot) {
 }
 
 #[test]
-#[should_panic(expected = "contract SnapshotsAreFinished")]
+#[should_panic(expected = "contract LocalSnapshotIsNotInterrupted")]
 fn a_snapshot_that_is_begun_anew_breaks_a_contract() {
     let (mut replica, mut fx, snapshot) = saving();
     replica.save(snapshot, &mut fx);
 }
 
 #[test]
-#[should_panic(expected = "contract NothingOvertakesASnapshot")]
+#[should_panic(expected = "contract NoInstallDuringSnapshotWrite")]
 fn a_snapshot_that_is_installed_while_one_is_written_breaks_a_contract() {
     let (mut replica, mut fx, snapshot) = saving();
     replica.install(NOW, &snapshot, &mut fx);

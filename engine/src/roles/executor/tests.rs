@@ -161,7 +161,7 @@ fn a_hole_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract AppliesTheEnteredSlot")]
+#[should_panic(expected = "contract CommandBelongsToCurrentSlot")]
 fn a_command_of_another_slot_breaks_a_contract() {
     Executor::new(KeyValue::new(), 1, 0).apply(Place::default(), register(1), &mut Full::default());
 }
@@ -188,7 +188,7 @@ fn two_done(bug: Bug) -> (Bench, SessionId, Full) {
 }
 
 #[test]
-#[should_panic(expected = "is answered with what another gave in slot 2")]
+#[should_panic(expected = "with the cached reply of another request, from slot 2")]
 fn a_reply_to_another_request_breaks_a_contract() {
     let (bench, session, mut probe) = two_done(Bug::CachedReplyOfWrongSeq);
     let executor = &bench.executor;
@@ -196,7 +196,7 @@ fn a_reply_to_another_request_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract RepliesAreOfTheirRequest")]
+#[should_panic(expected = "contract AppliedReplyMatchesRequest")]
 fn a_request_that_ends_as_another_did_breaks_a_contract() {
     let (mut bench, session, mut probe) = two_done(Bug::SeqSkipCountsAsDup);
     let (slot, index) = (Slot(bench.slot), 0);
@@ -365,7 +365,7 @@ fn sessions_are_saved_in_order_of_their_ids() {
 }
 
 #[test]
-#[should_panic(expected = "contract SessionsAreAskedFor")]
+#[should_panic(expected = "contract SessionsNeedRegistration")]
 fn a_session_that_nobody_asked_for_breaks_a_contract() {
     let place = Place {
         slot: Slot(0),
@@ -377,7 +377,7 @@ fn a_session_that_nobody_asked_for_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract TheIdlestSessionGoes")]
+#[should_panic(expected = "contract LeastRecentSessionIsEvicted")]
 fn an_eviction_of_another_session_than_the_idlest_breaks_a_contract() {
     let mut executor = Executor::new(KeyValue::new(), 3, 7);
     let mut probe = Full::new(Some(Bug::EvictionOrderNondeterministic));
@@ -388,7 +388,7 @@ fn an_eviction_of_another_session_than_the_idlest_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract OpenSessionsAreGivenOut")]
+#[should_panic(expected = "contract RegistrationReturnsOpenSession")]
 fn a_closed_session_that_is_given_out_breaks_a_contract() {
     let mut bench = Bench::new(2);
     let session = bench.register_for(7);
@@ -397,7 +397,7 @@ fn a_closed_session_that_is_given_out_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract SessionsWeighWhatTheyKeep")]
+#[should_panic(expected = "contract SessionByteCountIsExact")]
 fn a_session_that_counts_results_which_are_gone_breaks_a_contract() {
     let mut bench = Bench::new(2);
     let session = bench.register();

@@ -44,9 +44,9 @@ impl Proposer {
         let free = lead.in_flight.last().is_none_or(|(last, _)| last < slot);
         contract!(
             probe,
-            FreshSlotsAreFree,
+            NextSlotIsFree,
             free,
-            "slot {slot} is next at {}, and taken",
+            "the leader's next free slot {slot} at ballot {} is not above all proposals in flight",
             lead.ballot
         );
         let has_room = lead.recovered.is_empty() && lead.takes(slot, self.places());
@@ -83,9 +83,9 @@ impl Proposer {
         let left = waited - self.queue.len();
         contract!(
             probe,
-            WhatLeavesTheQueueIsProposed,
+            DequeuedCommandsAreProposed,
             left == self.builder.len() as usize,
-            "{left} commands leave the queue, and the batch of slot {slot} has {}",
+            "{left} commands were dequeued for slot {slot}, but its batch holds {}",
             self.builder.len()
         );
         Some((slot, self.builder.finish()))

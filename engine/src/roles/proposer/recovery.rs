@@ -24,9 +24,9 @@ use crate::time::Mono;
 /// What a promise says of a slot, for people.
 fn reported((chosen, ballot): (bool, Ballot)) -> String {
     if chosen {
-        "what is chosen".to_owned()
+        "a value known to be chosen".to_owned()
     } else {
-        format!("a vote at {ballot}")
+        format!("a value accepted at ballot {ballot}")
     }
 }
 
@@ -157,9 +157,10 @@ impl Proposer {
                         probe,
                         ValIsHighestNumberedProposal,
                         kept >= rank,
-                        "slot {}: keeps {}, and is told of {}",
-                        best.slot,
+                        "phase 1 kept {} for slot {}, although a promise reported {}, which takes \
+                         precedence",
                         reported(kept),
+                        best.slot,
                         reported(rank)
                     );
                 }
@@ -212,7 +213,7 @@ impl Proposer {
             probe,
             LeadsWithQuorumOfPromises,
             quorum.is_reached(recovery.complete),
-            "{} leads with {} of the {} promises that a quorum takes",
+            "phase 1 of ballot {} ended with promises from {} replicas, but a quorum is {}",
             recovery.ballot,
             recovery.complete.len(),
             quorum.size()
@@ -235,7 +236,8 @@ impl Proposer {
             probe,
             ReportedSlotsAreProposed,
             end >= reported_end,
-            "{ballot} begins at {end}, and votes go up to {reported_end}"
+            "the leader of ballot {ballot} starts new proposals at slot {end}, but promises \
+             reported accepts up to {reported_end}"
         );
         self.phase = Phase::Leading(Lead {
             recovered_end: bug_recovered_end_off_by_one(from, end, probe),
@@ -260,7 +262,7 @@ impl Proposer {
             probe,
             EverySlotIsProposed,
             plan.len() as u64 == end.since(from),
-            "{ballot} proposes in {} slots of {from}..{end}",
+            "the leader of ballot {ballot} recovers only {} of the slots in {from}..{end}",
             plan.len()
         );
         plan

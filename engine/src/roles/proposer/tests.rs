@@ -356,7 +356,10 @@ fn recovered(bug: Bug) -> (Proposer, Full) {
 }
 
 #[test]
-#[should_panic(expected = "slot 0: keeps a vote at 1.r2, and is told of a vote at 2.r2")]
+#[should_panic(
+    expected = "phase 1 kept a value accepted at ballot 1.r2 for slot 0, although a promise \
+                reported a value accepted at ballot 2.r2"
+)]
 fn a_lower_vote_that_is_kept_breaks_a_contract() {
     recovered(Bug::Phase1PicksArbitraryValue);
 }
@@ -387,7 +390,7 @@ fn a_proposal_of_a_follower_breaks_a_contract() {
 }
 
 #[test]
-#[should_panic(expected = "contract FreshSlotsAreFree")]
+#[should_panic(expected = "contract NextSlotIsFree")]
 fn a_slot_that_is_taken_breaks_a_contract() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.usurp(BALLOT, Slot(0));

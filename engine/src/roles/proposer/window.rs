@@ -44,14 +44,14 @@ impl Proposer {
             probe,
             ProposesWhileLeading,
             matches!(self.phase, Phase::Leading(_)),
-            "a value for slot {slot}, and nothing is led"
+            "a value is proposed in slot {slot} by a replica that is not the leader"
         );
         if let Phase::Leading(lead) = &mut self.phase {
             contract!(
                 probe,
                 OneValuePerBallotAndSlot,
                 lead.in_flight.get(slot).is_none(),
-                "a second value for slot {slot} at {}",
+                "a second value is proposed in slot {slot} at ballot {}",
                 lead.ballot
             );
             lead.next = lead.next.max(slot.next());
