@@ -1,32 +1,33 @@
-//! Contracts: assertions that carry the name of the lemma they stand for.
+//! Named assertions of the engine's invariants, called *contracts* in failure messages.
 //!
-//! They are evaluated only when the probe asks for them. What depends on a peer's honesty or on a
-//! disk's health is never a contract: that is a refusal, and always on.
+//! They are evaluated only if the probe enables them. A condition that depends on a correct peer or
+//! a healthy disk therefore needs a check that is always on, and that drops the input or halts the
+//! node.
 
 use std::fmt::{self, Display, Formatter};
 
-/// What there is, or `nothing`: for the facts of a contract, which people read.
+/// Displays an optional value in an assertion message, with `nothing` for `None`.
 pub(crate) struct OrNothing<T>(pub Option<T>);
 
 impl<T: Display> Display for OrNothing<T> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match &self.0 {
-            Some(it) => it.fmt(f),
+            Some(value) => value.fmt(f),
             None => f.write_str("nothing"),
         }
     }
 }
 
-/// Panics with the lemma's name and the given facts unless the condition holds; evaluates nothing
-/// when the probe asks for no contracts.
+/// Asserts a named invariant: panics with `contract NAME: MESSAGE` if the condition is false.
+/// Evaluates neither the condition nor the message unless the probe enables assertions.
 ///
-/// `contract!(probe, VotePrecedesMaxBal, vote.ballot <= promised, "voted at {} having promised {}",
-/// vote.ballot, promised)`
+/// For example:
+/// `contract!(probe, VotePrecedesMaxBal, ballot <= promised, "{ballot} > {promised}")`.
 #[macro_export]
 macro_rules! contract {
-    ($probe:expr, $lemma:ident, $holds:expr, $($fact:tt)+) => {
+    ($probe:expr, $name:ident, $holds:expr, $($message:tt)+) => {
         if $probe.contracts() && !$holds {
-            panic!("contract {}: {}", stringify!($lemma), format_args!($($fact)+));
+            panic!("contract {}: {}", stringify!($name), format_args!($($message)+));
         }
     };
 }

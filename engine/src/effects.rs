@@ -1,5 +1,5 @@
-//! What a replica wants done after a step: typed, and in the order in which it wants it. The
-//! [`node`](crate::node) turns it into bytes and files.
+//! The outputs of a replica's step: typed messages, replies and disk writes, each list in order.
+//! The [`node`](crate::node) turns them into bytes and file operations.
 
 use crate::ids::{Ballot, ClientAddr, Lsn, NodeId, Slot};
 use crate::io::Halt;
@@ -7,44 +7,44 @@ use crate::message::{Message, Reply};
 use crate::record::Record;
 use crate::snapshot::{Part, Snapshot};
 
-/// Who gets a message.
+/// The destination of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum To {
-    /// One peer.
+    /// A single peer.
     One(NodeId),
-    /// All nodes but this one; the node encodes the message once.
+    /// All peers. The node encodes the message only once.
     Peers,
 }
 
-/// Records that say once more all that counts of some slots.
+/// Describes records that repeat the current state of all uncommitted slots, for log cleaning.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rewritten {
-    /// The first of these slots.
+    /// The first slot that was rewritten.
     pub from: Slot,
-    /// The last of the records. Once it is durable, what was written of the slots before this step is of no use.
+    /// The last of the records. Once it is durable, earlier records of those slots are obsolete.
     pub last: Lsn,
 }
 
-/// The effects of a step; the node takes everything out after each step and reuses the vectors.
+/// The outputs of a step. The node drains them after each step and reuses the vectors.
 #[derive(Clone, Debug, Default)]
 pub struct Effects {
-    /// Messages that may leave now: whatever they rest on is durable.
+    /// Messages to send now. Any state that they depend on is already durable.
     pub sends: Vec<(To, Message)>,
-    /// Replies that may leave now.
+    /// Client replies to send now.
     pub replies: Vec<(ClientAddr, Reply)>,
-    /// Records to append to the log, oldest first; each takes the next [`Lsn`],
-    /// from 1 at boot.
+    /// Records to append to the log, oldest first. Each takes the next [`Lsn`], starting from 1 at
+    /// startup.
     pub records: Vec<Record>,
-    /// What some of these records make up for. Who ignores it loses nothing but room on the disk.
+    /// Set if some of `records` make earlier records obsolete. Ignoring this only wastes disk
+    /// space.
     pub rewritten: Option<Rewritten>,
-    /// Make this promise durable. A later one supersedes an earlier one that is not being written
-    /// yet.
+    /// A promise to make durable. It supersedes an earlier promise whose write has not started.
     pub promise: Option<Ballot>,
-    /// Make this snapshot durable, in place of one that is not yet.
+    /// A snapshot to make durable. It replaces an earlier snapshot that is not durable yet.
     pub snapshot: Option<Snapshot>,
-    /// Keep these bytes of a snapshot that a peer sends, so that the transfer may go on after a restart. Nothing
-    /// rests on that.
+    /// A chunk of a peer's snapshot to store, so that the transfer can resume after a restart.
+    /// Correctness does not depend on it.
     pub part: Option<Part>,
-    /// Stop for good, and do nothing of the above.
+    /// If set, the node must halt permanently and discard the other effects.
     pub halt: Option<Halt>,
 }

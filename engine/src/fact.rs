@@ -1,26 +1,26 @@
-//! What a replica says that it did, for observers only. Facts never reach a message, a file or a
-//! decision.
+//! Instrumentation events, which a replica reports to checkers through its probe. They never affect
+//! a message, a file or a decision.
 
 use synod_port::files::FileName;
 
 use crate::command::Value;
 use crate::ids::{Ballot, Place, Sequence, SessionId, Slot};
 
-/// One legal step of Multi-Paxos, as the replica believes that it took it.
+/// An instrumentation event: a protocol step that the replica reports having taken.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fact {
-    /// Recovery ended with this promise, and a log that is chosen below that slot.
+    /// Recovery at startup has read the promise and the log.
     Recovered {
-        /// The promise.
+        /// The recovered promise.
         promised: Ballot,
-        /// The first slot not known to be chosen.
+        /// The recovered commit index: the first slot that is not known to be chosen.
         chosen_below: Slot,
-        /// Something above the watermark was cut from the log's end.
+        /// Whether an incomplete write was cut from the end of the log.
         torn: bool,
     },
-    /// The promise was raised; it is not durable yet.
+    /// The promise was raised to this ballot. It is not durable yet.
     Promised(Ballot),
-    /// A vote was cast; it is not durable yet.
+    /// The acceptor accepted a value (phase 2b). The accept is not durable yet.
     Voted {
         /// The slot.
         slot: Slot,
@@ -29,61 +29,64 @@ pub enum Fact {
         /// The value.
         value: Value,
     },
-    /// A campaign began.
+    /// The replica became a candidate at this ballot.
     Campaigned(Ballot),
-    /// Phase 1 is complete; the node leads.
+    /// The replica completed phase 1 and leads at this ballot.
     Led(Ballot),
-    /// The node leads no more.
+    /// The replica stopped leading at this ballot.
     SteppedDown(Ballot),
-    /// The value is known to be chosen.
+    /// The replica learned that a value is chosen.
     Chosen {
         /// The slot.
         slot: Slot,
         /// The value.
         value: Value,
     },
-    /// The slot was applied.
+    /// The replica applied a slot.
     Applied {
         /// The slot.
         slot: Slot,
         /// The value.
         value: Value,
-        /// A digest of the replicated state afterwards, when this build of the probe computes one.
+        /// A digest of the replicated state after the slot.
         state: u64,
     },
-    /// The node goes on from a snapshot, its own after a boot or a peer's.
+    /// The replica loaded a snapshot: its own at startup, or a peer's.
     Installed {
-        /// All slots below are in it.
+        /// The first slot that the snapshot does not cover.
         below: Slot,
-        /// A digest of it.
+        /// A digest of the state in the snapshot.
         state: u64,
     },
-    /// The newest snapshot is damaged, and the node comes back from the one before.
+    /// The newest snapshot is corrupt, so recovery used an older snapshot.
     FellBack,
-    /// A snapshot that a peer began to send goes on coming: from another one, or after a restart.
+    /// A snapshot download continued from another peer, or after a restart.
     Resumed,
-    /// A file is damaged, and will be replaced: nothing needed it yet.
+    /// Scrubbing found this file corrupt before it was needed. The file will be replaced.
     FoundDamage(FileName),
-    /// The log is damaged, and votes may be lost: the node is no witness of what it voted for.
+    /// The log is corrupt and accepts may be lost. The replica stays out of quorums until it is
+    /// repaired.
     Repairs {
-        /// Those were in slots that are chosen, as the log tells: only that has to be learned again.
+        /// Whether the log shows that all lost records were in committed slots, so that catch-up
+        /// suffices.
         is_chosen: bool,
     },
-    /// It is one again: all slots below are known, and of the votes that may be lost none that counts was for
-    /// others. So says a leadership above them, which was told of none, or the log.
+    /// The repair has ended, and the replica takes part in quorums again. It has applied every slot
+    /// in which a lost accept could matter, according to either a leader with a higher ballot or
+    /// the log.
     Repaired {
-        /// The ballot of that leadership; [`Ballot::ZERO`] when it is the log.
+        /// The ballot of that leader, or [`Ballot::ZERO`] if the bound came from the log.
         ballot: Ballot,
-        /// Where what matters of them ends.
+        /// The end of the slots in which a lost accept could matter.
         below: Slot,
     },
-    /// An operation was executed (not answered from a session's memory).
+    /// The state machine executed an operation. A reply from the session's cache does not count.
     Executed {
-        /// Where.
+        /// The position of the command in the log.
         place: Place,
         /// The session.
         session: SessionId,
-        /// The request.
+        /// The sequence number of the request.
         sequence: Sequence,
     },
 }

@@ -1,7 +1,8 @@
-//! What must wait for a durable record, and nothing else does.
+//! Actions that wait for a durable write. No other part of the replica waits for the disk.
 //!
-//! A promise leaves when the promise is durable; a vote is answered when its record is; a vote at a
-//! ballot above the durable promise is not even cast before the promise is.
+//! - A promise is sent once it is durable.
+//! - An accept is acknowledged once its record is durable.
+//! - An accept above the durable promise is not made until the raised promise is durable.
 
 mod injected;
 
@@ -15,14 +16,14 @@ use crate::message::Message;
 use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
-/// What waits for a durable promise.
+/// An action that waits for a durable promise.
 #[derive(Clone, Hash, Debug)]
 pub enum AfterPromise {
     /// Send the promise to the candidate.
     Promise(NodeId, Message),
-    /// This node's own campaign may ask its peers.
+    /// Send the prepare of this replica's own campaign.
     Campaign,
-    /// Consider this accept again.
+    /// Process this accept again.
     Accept {
         /// The proposer.
         from: NodeId,
@@ -34,7 +35,7 @@ pub enum AfterPromise {
 }
 
 impl AfterPromise {
-    /// Whether `other` is the same thing, come again.
+    /// Whether `other` is a retransmission or a newer version of this action.
     fn is_again(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Campaign, Self::Campaign) => true,
@@ -45,18 +46,18 @@ impl AfterPromise {
     }
 }
 
-/// A vote whose record is on its way to the disk.
+/// The acknowledgement of an accept, which waits for the accept's record to become durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Ack {
-    /// Who proposed.
+    /// The proposer.
     pub to: NodeId,
-    /// At which ballot.
+    /// The ballot of the accept.
     pub ballot: Ballot,
-    /// In which slot.
+    /// The slot of the accept.
     pub slot: Slot,
 }
 
-/// The one place where answers wait for the disk.
+/// Tracks which writes are durable, and holds the actions that wait for the others.
 #[derive(Clone, Hash, Debug, Default)]
 pub struct Outbox {
     appended: Lsn,
@@ -67,18 +68,18 @@ pub struct Outbox {
     owing: Owing,
 }
 
-/// What the disk owes, as far as looks tell. It is in no hash: how long a disk hangs decides who leads, and
-/// never what is chosen.
+/// The current disk stall, as sampled by [`Outbox::owed_for`]. Excluded from the hash, because a
+/// stall affects only which replica leads, never safety.
 #[derive(Clone, Debug, Default)]
 struct Owing(Option<Debt>);
 
-/// More is owed than what is durable.
+/// A period in which writes were pending and none became durable.
 #[derive(Clone, Copy, Debug)]
 struct Debt {
     durable: (Lsn, Ballot),
-    /// Since when no more became durable.
+    /// When the stall was first observed.
     since: Mono,
-    /// The last record then.
+    /// The last record that had been appended at that time.
     last: Lsn,
 }
 
@@ -87,7 +88,7 @@ impl Hash for Owing {
 }
 
 impl Outbox {
-    /// An outbox of a node that came back with this promise.
+    /// Creates an empty outbox for a replica whose durable promise is `promise`.
     #[must_use]
     pub fn new(promise: Ballot) -> Self {
         Self {
@@ -96,49 +97,51 @@ impl Outbox {
         }
     }
 
-    /// The number of the record that is appended next.
+    /// Counts an appended record and returns its log sequence number.
     pub const fn append(&mut self) -> Lsn {
         self.appended = Lsn(self.appended.0 + 1);
         self.appended
     }
 
-    /// The highest promise that is durable.
+    /// The highest durable promise.
     #[must_use]
     pub const fn promise(&self) -> Ballot {
         self.promise
     }
 
-    /// Whether a promise of this ballot, or a higher one, is durable.
+    /// Whether the durable promise is at least `ballot`.
     #[must_use]
     pub fn has_promise(&self, ballot: Ballot) -> bool {
         ballot <= self.promise
     }
 
-    /// Whether a record is durable.
+    /// Whether the record `lsn` is durable.
     #[must_use]
     pub fn has_record(&self, lsn: Lsn) -> bool {
         lsn <= self.durable
     }
 
-    /// Whether so much waits for the disk: records, and what has no promise yet.
+    /// Whether the unsynced records and the actions that wait for a promise number at least
+    /// `backlog`.
     #[must_use]
     pub fn holds(&self, backlog: usize) -> bool {
         self.owed() as usize + self.after_promise.len() >= backlog
     }
 
-    /// How many records the disk owes.
+    /// The number of records that are appended but not durable yet.
     #[must_use]
     pub const fn owed(&self) -> u64 {
         self.appended.0 - self.durable.0
     }
 
-    /// Whether a promise is on its way to the disk, and somebody waits for it.
+    /// Whether an action waits for a promise to become durable.
     #[must_use]
     pub fn awaits_promise(&self) -> bool {
         !self.after_promise.is_empty()
     }
 
-    /// For how long the disk has owed records, a promise or `more`, and made none durable, from look to look.
+    /// Returns how long writes have been pending without any becoming durable. Only calls of this
+    /// method sample the state. `more` says that a write outside the outbox is pending too.
     pub fn owed_for(&mut self, now: Mono, more: bool) -> Span {
         let owes = more || self.durable < self.appended || !self.after_promise.is_empty();
         let (durable, last) = ((self.durable, self.promise), self.appended);
@@ -152,15 +155,17 @@ impl Outbox {
         now - debt.since
     }
 
-    /// The slots of votes that were cast since the disk made anything durable, and wait for it.
+    /// The slots of the unsynced accepts that were made after the current disk stall was first
+    /// observed.
     pub fn cast_meanwhile(&self) -> impl Iterator<Item = Slot> {
         let last = self.owing.0.map(|debt| debt.last);
         let later = move |(lsn, _): &&(Lsn, Ack)| last.is_some_and(|last| *lsn > last);
         self.acks.iter().filter(later).map(|(_, ack)| ack.slot)
     }
 
-    /// Keeps something until the promise of `ballot` is durable. What comes again takes the place
-    /// of what came first, and what waits for a lower ballot comes too late: this node keeps the higher one.
+    /// Queues an action until the promise of `ballot` is durable. A retransmission replaces the
+    /// queued action. Actions for lower ballots are dropped, because the new promise supersedes
+    /// them.
     pub fn after_promise<P: Probe>(&mut self, ballot: Ballot, what: AfterPromise, probe: &mut P) {
         contract!(
             probe,
@@ -189,7 +194,7 @@ impl Outbox {
         }
     }
 
-    /// Keeps an acknowledgement until the record is durable.
+    /// Queues an acknowledgement until `lsn`, the record that was just appended, is durable.
     pub fn after_record<P: Probe>(&mut self, lsn: Lsn, ack: Ack, probe: &mut P) {
         contract!(
             probe,
@@ -202,15 +207,15 @@ impl Outbox {
         self.acks.push_back((lsn, ack));
     }
 
-    /// Keeps an acknowledgement that may be kept already, because the same accept came again.
+    /// Queues the acknowledgement of a retransmitted accept, unless it is already queued.
     pub fn after_record_again(&mut self, lsn: Lsn, ack: Ack) {
         if !self.acks.contains(&(lsn, ack)) {
             self.acks.push_back((lsn, ack));
         }
     }
 
-    /// A promise became durable: what waited for exactly this ballot may go; what waited for a
-    /// lower one is out of date, and dropped.
+    /// Notes that the promise of `ballot` is durable, and returns the actions that waited for
+    /// exactly that ballot. Actions for lower ballots are obsolete and are dropped.
     pub fn on_promise_durable<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -234,7 +239,8 @@ impl Outbox {
         ready
     }
 
-    /// Records became durable: takes the acknowledgements that rest on them, in order.
+    /// Notes that the records up to `lsn` are durable, and moves their acknowledgements to `ready`
+    /// in arrival order.
     pub fn on_durable<P: Probe>(&mut self, lsn: Lsn, ready: &mut Vec<Ack>, probe: &mut P) {
         contract!(
             probe,
@@ -253,8 +259,7 @@ impl Outbox {
             lsn.0
         );
         self.durable = self.durable.max(lsn);
-        // An ack for a record that was already durable may stand behind one that is not: order is
-        // by arrival, not by record.
+        // The queue is in arrival order, not record order, so all of it has to be scanned.
         let durable = self.durable;
         self.acks.retain(|(wanted, ack)| {
             let held = *wanted > durable;
@@ -265,13 +270,13 @@ impl Outbox {
         });
     }
 
-    /// How much waits.
+    /// The number of queued actions and acknowledgements.
     #[must_use]
     pub fn len(&self) -> usize {
         self.after_promise.len() + self.acks.len()
     }
 
-    /// Whether nothing waits.
+    /// Whether no action or acknowledgement is queued.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0

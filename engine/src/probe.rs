@@ -1,34 +1,32 @@
-//! Where tests and simulators hook in: facts, contracts and planted bugs.
+//! Hooks for tests and simulators: instrumentation events, assertions and injected bugs.
 //!
-//! The engine is generic over a [`Probe`]. `()` ships: every hook folds to nothing. A hook never
-//! changes what the engine does, with one exception: [`Probe::flip`], where a planted bug may turn
-//! a decision round.
+//! The engine is generic over a [`Probe`]. Production uses `()`, whose hooks compile to nothing.
+//! Only [`Probe::flip`] and [`Probe::flip_with`] can change the engine's behaviour.
 
 use std::hash::{Hash, Hasher};
 
 use crate::bugs::Bug;
 use crate::fact::Fact;
 
-/// The hooks. One instance lives beside each node.
+/// The hooks that the engine calls. Each node owns a probe.
 pub trait Probe {
-    /// Whether contracts are worth evaluating: they cost time.
+    /// Whether to evaluate assertions, which costs time.
     fn contracts(&self) -> bool;
 
-    /// Something happened that an observer may hold against the protocol's definition.
+    /// Reports an instrumentation event. A probe that ignores events does not call `fact`.
     fn fact(&mut self, fact: impl FnOnce() -> Fact);
 
-    /// The outcome of a guard: `honest`, unless `bug` is planted, which makes it `mutant`. The bug
-    /// counts as reached when it is planted and asked, and as triggered when the two differ.
+    /// Returns the outcome of a guard: `correct`, or `buggy` if `bug` is injected. For the injected
+    /// bug, each call counts as reached, and as triggered if the two outcomes differ.
     #[inline(always)]
-    fn flip(&mut self, bug: Bug, honest: bool, mutant: bool) -> bool {
-        self.flip_with(bug, honest, || mutant)
+    fn flip(&mut self, bug: Bug, correct: bool, buggy: bool) -> bool {
+        self.flip_with(bug, correct, || buggy)
     }
 
-    /// The same where it costs something to know what the mutant would say: nobody asks unless it is
-    /// planted.
-    fn flip_with(&mut self, bug: Bug, honest: bool, mutant: impl FnOnce() -> bool) -> bool;
+    /// Like [`flip`](Self::flip), but computes the buggy outcome only if `bug` is injected.
+    fn flip_with(&mut self, bug: Bug, correct: bool, buggy: impl FnOnce() -> bool) -> bool;
 
-    /// What the planted bug did so far.
+    /// How often the injected bug has been reached and triggered.
     fn count(&self) -> BugCount {
         BugCount::default()
     }
@@ -44,21 +42,21 @@ impl Probe for () {
     fn fact(&mut self, _: impl FnOnce() -> Fact) {}
 
     #[inline(always)]
-    fn flip_with(&mut self, _: Bug, honest: bool, _: impl FnOnce() -> bool) -> bool {
-        honest
+    fn flip_with(&mut self, _: Bug, correct: bool, _: impl FnOnce() -> bool) -> bool {
+        correct
     }
 }
 
-/// How often a planted bug's guard was asked, and how often it changed the outcome.
+/// How often the guard of an injected bug was evaluated, and how often the bug changed its outcome.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct BugCount {
-    /// The guard was evaluated.
+    /// The number of times that the guard was evaluated.
     pub reached: u64,
-    /// It changed the outcome.
+    /// The number of times that the bug changed the outcome.
     pub triggered: u64,
 }
 
-/// Plants at most one bug, and nothing else.
+/// A probe that injects at most one bug, without assertions or instrumentation events.
 #[derive(Clone, Debug, Default)]
 pub struct BugsOnly {
     bug: Option<Bug>,
@@ -66,7 +64,7 @@ pub struct BugsOnly {
 }
 
 impl BugsOnly {
-    /// Plants `bug`, or none.
+    /// Creates a probe that injects `bug`, if given.
     #[must_use]
     pub const fn new(bug: Option<Bug>) -> Self {
         Self {
@@ -89,14 +87,14 @@ impl Probe for BugsOnly {
     fn fact(&mut self, _: impl FnOnce() -> Fact) {}
 
     #[inline]
-    fn flip_with(&mut self, bug: Bug, honest: bool, mutant: impl FnOnce() -> bool) -> bool {
+    fn flip_with(&mut self, bug: Bug, correct: bool, buggy: impl FnOnce() -> bool) -> bool {
         if self.bug != Some(bug) {
-            return honest;
+            return correct;
         }
-        let mutant = mutant();
+        let buggy = buggy();
         self.count.reached += 1;
-        self.count.triggered += u64::from(honest != mutant);
-        mutant
+        self.count.triggered += u64::from(correct != buggy);
+        buggy
     }
 
     fn count(&self) -> BugCount {
@@ -104,24 +102,24 @@ impl Probe for BugsOnly {
     }
 }
 
-/// Evaluates contracts and collects facts until they are drained, beside a probe that plants at most one bug:
-/// with `()` there is none, and no guard asks for one.
+/// A probe that evaluates assertions and collects instrumentation events until they are drained.
+/// The inner probe `B` injects bugs; with `()`, the bug hooks compile to nothing.
 #[derive(Clone, Debug)]
 pub struct Full<B = BugsOnly> {
     bugs: B,
     facts: Vec<Fact>,
-    /// Contracts are left out, so that a run goes on where one is broken.
+    /// Whether assertions are skipped, so that a run continues past a violation.
     lenient: bool,
 }
 
 impl Full {
-    /// Plants `bug`, or none.
+    /// Creates a probe that injects `bug`, if given.
     #[must_use]
     pub const fn new(bug: Option<Bug>) -> Self {
         Self::beside(BugsOnly::new(bug))
     }
 
-    /// Plants `bug`, or none, and evaluates no contracts.
+    /// Creates a probe that injects `bug`, if given, and skips assertions.
     #[must_use]
     pub const fn without_contracts(bug: Option<Bug>) -> Self {
         Self::new(bug).lenient()
@@ -135,7 +133,7 @@ impl Default for Full {
 }
 
 impl<B> Full<B> {
-    /// Leaves the bugs to this probe.
+    /// Creates a probe that leaves bug injection to `bugs`.
     #[must_use]
     pub const fn beside(bugs: B) -> Self {
         Self {
@@ -145,20 +143,20 @@ impl<B> Full<B> {
         }
     }
 
-    /// Evaluates no contracts.
+    /// Turns assertions off.
     #[must_use]
     pub const fn lenient(mut self) -> Self {
         self.lenient = true;
         self
     }
 
-    /// Takes the facts since the last call, in order.
+    /// Removes and returns the collected events, oldest first.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Fact> {
         self.facts.drain(..)
     }
 }
 
-/// What was counted and collected is no part of what a replica knows.
+/// Hashes nothing, because counters and events are not part of a replica's state.
 impl<B> Hash for Full<B> {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
@@ -175,8 +173,8 @@ impl<B: Probe> Probe for Full<B> {
     }
 
     #[inline]
-    fn flip_with(&mut self, bug: Bug, honest: bool, mutant: impl FnOnce() -> bool) -> bool {
-        self.bugs.flip_with(bug, honest, mutant)
+    fn flip_with(&mut self, bug: Bug, correct: bool, buggy: impl FnOnce() -> bool) -> bool {
+        self.bugs.flip_with(bug, correct, buggy)
     }
 
     fn count(&self) -> BugCount {

@@ -1,11 +1,11 @@
-//! Who decides. A replica has one [`Quorum`], and lends it to whichever role counts answers: no role keeps a
-//! copy, or knows how many make a majority.
+//! Quorums. A replica has a single [`Quorum`] and passes it to each role that counts replies, so no
+//! role keeps a copy or knows the size of a majority.
 
 mod injected;
 
 use crate::ids::{NodeId, NodeSet};
 
-/// The members of a cluster, and which sets of them decide: any two of those share a member.
+/// The members of a cluster and the sets of them that form a quorum. Any two quorums intersect.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Quorum {
     members: NodeSet,
@@ -13,7 +13,7 @@ pub struct Quorum {
 }
 
 impl Quorum {
-    /// More than half of the nodes `0..nodes`, which are 63 at most.
+    /// Returns majority quorums of the replicas `0..nodes`. `nodes` must be at most 63.
     #[must_use]
     pub fn majority(nodes: u8) -> Self {
         Self {
@@ -22,14 +22,15 @@ impl Quorum {
         }
     }
 
-    /// Whether these decide. Who is no member counts for nothing.
+    /// Whether `by` contains a quorum. Replicas that are not members are ignored.
     #[must_use]
     #[inline]
     pub const fn is_reached(&self, by: NodeSet) -> bool {
         NodeSet(by.0 & self.members.0).len() >= self.size
     }
 
-    /// How many members it takes: for people to read, and for mutants that count messages.
+    /// The number of members in a quorum. Only messages and injected bugs use this; the protocol
+    /// uses [`is_reached`](Self::is_reached).
     #[must_use]
     pub const fn size(&self) -> usize {
         self.size

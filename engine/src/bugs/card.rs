@@ -1,6 +1,6 @@
-//! What is known of a planted bug.
+//! The description of an injected bug, and the macro that declares the bugs.
 
-/// Declares the planted bugs, each with its card.
+/// Declares the `Bug` enum, with a [`Card`] for each variant.
 macro_rules! bugs {
     ($(
         $variant:ident = $name:literal,
@@ -10,7 +10,7 @@ macro_rules! bugs {
         $behaviour:literal,
         $source:literal;
     )+) => {
-        /// A bug that can be planted at run time.
+        /// A bug that can be injected at run time.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
         #[non_exhaustive]
         pub enum Bug {
@@ -18,10 +18,10 @@ macro_rules! bugs {
         }
 
         impl Bug {
-            /// All of them, in the order of the components.
+            /// Every bug.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// What is known about the bug.
+            /// Returns the description of the bug.
             #[must_use]
             pub const fn card(self) -> Card {
                 match self {
@@ -39,20 +39,20 @@ macro_rules! bugs {
     };
 }
 
-/// The description of a planted bug.
+/// The description of an injected bug.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Card {
-    /// Its name on the command line.
+    /// The bug's name on the command line.
     pub name: &'static str,
-    /// The part of the protocol that it sits in.
+    /// The part of the engine that contains the bug.
     pub component: &'static str,
-    /// What it leads to: `safety-agreement`, `safety-linearizability`, `durability-loss`,
-    /// `liveness` or `panic`.
+    /// The kind of failure that the bug causes: `safety-agreement`, `safety-linearizability`,
+    /// `durability-loss`, `liveness`, `resource-leak` or `panic`.
     pub class: &'static str,
-    /// How hard it is to find.
+    /// How hard the bug is to detect: `easy`, `medium` or `hard`.
     pub difficulty: &'static str,
-    /// What it does.
+    /// A statement of the faulty behaviour.
     pub behaviour: &'static str,
-    /// Where such a bug was seen.
+    /// The real system or paper in which such a bug was reported, or `synthetic`.
     pub source: &'static str,
 }

@@ -1,32 +1,33 @@
-//! Admission: who asks for a session waits while it would cost somebody else one that is not used yet.
+//! Admission control: the leader refuses a registration that would evict an unused session.
 //!
-//! Where more clients come than there are sessions, each registration closes one, and that may be the one
-//! whose client has only just heard of it. All then register for ever, and nobody gets anything done: a
-//! metastable failure (Bronson et al., HotOS '21). So the leader lets each session be used once, in reason.
-//! Which session goes is not decided here but by the log.
+//! With more clients than sessions, each registration evicts a session, possibly before its client
+//! has sent a command. All clients then register for ever and none makes progress: a metastable
+//! failure (Bronson et al., HotOS '21). The leader therefore gives each new session a grace period
+//! for its first command. The choice of the session to evict is still made by the log alone.
 
 use std::hash::{Hash, Hasher};
 
 use crate::ids::Slot;
 use crate::time::{Mono, Span};
 
-/// When the sessions that nobody has used yet were opened, by the clock of a leader.
+/// A coarse record, on the leader's clock, of the age of unused sessions.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Admission {
-    /// Those opened below had their time.
+    /// The grace period has ended for sessions that were opened below this slot.
     expired_below: Slot,
-    /// Those opened below were open already at this time.
+    /// A checkpoint: the sessions opened below this slot already existed at this time.
     open: (Slot, Mono),
 }
 
-/// Two replicas that differ in this alone answer the same, if not at once.
+/// Excluded from the replica's hash, because this state only delays registrations.
 impl Hash for Admission {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 impl Admission {
-    /// Whether a session that was opened in this slot, and is not used, is to be kept: for `grace` at least,
-    /// and until somebody asks after that. All slots below `applied` are applied.
+    /// Whether an unused session that was opened in slot `opened` is still protected. The
+    /// protection lasts at least `grace`, and ends only in a later call. `applied` is the applied
+    /// index.
     pub(super) fn keeps(&mut self, opened: Slot, applied: Slot, now: Mono, grace: Span) -> bool {
         let (below, since) = self.open;
         if now - since >= grace {

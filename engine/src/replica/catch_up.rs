@@ -1,4 +1,4 @@
-//! The catching up of those who missed what was chosen.
+//! Catch-up: a lagging replica fetches chosen values from its peers.
 
 use super::Replica;
 use crate::bugs::Bug;
@@ -12,7 +12,8 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Asks for chosen values that this node lacks.
+    /// Requests the missing chosen values or the next snapshot chunk, unless a request is in
+    /// flight.
     pub(super) fn fetch(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.learner.chosen_below();
         let peers = self.config.peers();
@@ -32,6 +33,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
+    /// Replies with the chosen values from `slot` on, or offers a snapshot if `slot` is compacted.
     pub(super) fn on_catch_up(&mut self, from: NodeId, slot: Slot, fx: &mut Effects) {
         if slot < self.librarian.first() {
             if self.flip(Bug::GapBelowTruncationIgnored, true, false) {
@@ -62,6 +64,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Learns the values of a catch-up reply, which start at slot `first`, and requests more.
     pub(super) fn on_catch_up_reply(
         &mut self,
         now: Mono,
@@ -88,7 +91,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.librarian.measure(now);
         }
         self.advance(now, fx);
-        // A second copy of an answer is none: the next question is under way.
+        // A duplicate reply must not trigger a request, because the next request is already in
+        // flight.
         let news = awaited || self.learner.chosen_below() > below;
         if self.flip(Bug::QuestionsPileUp, news, true) {
             self.librarian.answered(from, chosen_below > slot);

@@ -1,4 +1,4 @@
-//! What follows from a quorum: a value is chosen, learned, and applied in its turn.
+//! Learning chosen values and applying them in slot order.
 
 use super::Replica;
 use super::desk::Key;
@@ -17,8 +17,8 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// The leader of `ballot` says that all slots below are chosen: those that this node voted for
-    /// at that ballot are known.
+    /// Handles the commit index `below` of the leader of `ballot`. Each earlier slot that this
+    /// replica accepted at that ballot is chosen with the accepted value.
     pub(super) fn commit(
         &mut self,
         now: Mono,
@@ -35,8 +35,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         self.bug_commit_assert_on_regressed_peer(below);
-        // Behind a slot that is missing votes pile up, and each message of the leader would look at all of them
-        // again.
+        // Accepts pile up after a missing slot. Skip those that an earlier call has examined, or
+        // every message from the leader would scan them all again.
         let start = match self.looked_at {
             (at, end) if at == ballot => from.max(end),
             _ => from,
@@ -63,8 +63,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.fetch(now, fx);
     }
 
-    /// Somebody says that this value is chosen. Whoever knows the slot and has another value for it
-    /// halts.
+    /// Whether this replica has yet to learn that `slot` is chosen. If the slot is known to be
+    /// chosen with a value other than `value`, the replica halts.
     pub(super) fn is_news(&mut self, slot: Slot, value: &Value, fx: &mut Effects) -> bool {
         if !self.learner.is_chosen(slot) {
             return true;
@@ -83,8 +83,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         false
     }
 
-    /// A peer says that this value is chosen. It is recorded unless the latest record of the slot
-    /// says the same, or disk space is low.
+    /// Learns from a peer that `value` is chosen in `slot`. Logs the value, unless the slot's
+    /// latest record already holds it or disk space is low.
     pub(super) fn learn(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         if !self.is_news(slot, &value, fx) {
             return;
@@ -98,9 +98,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             let value = value.clone();
             self.record(Record::Learned { slot, value }, fx);
         }
-        // Another value than the one that this leader proposed: a higher ballot overruled it. It
-        // must say no more what is chosen, since its followers take what they voted for at its
-        // ballot, below its commit point, for chosen.
+        // If a higher ballot chose another value, this leader must step down. Its followers treat
+        // their accepts at its ballot as chosen once its commit index passes them.
         let overruled = self
             .proposer
             .proposal(slot)
@@ -121,7 +120,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// Applies what has become a prefix, and goes on with what waited for it.
+    /// Applies the chosen slots that are next in order, then resumes the proposals, snapshots,
+    /// repair and reads that waited for them.
     pub(super) fn advance(&mut self, now: Mono, fx: &mut Effects) {
         let before = self.learner.chosen_below();
         while let Some((slot, value)) = self.learner.release(&mut self.probe) {
@@ -163,13 +163,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.serve_reads(fx);
     }
 
+    /// Executes the commands of the value that is chosen in `slot`.
     pub(super) fn apply(&mut self, now: Mono, slot: Slot, value: &Value, fx: &mut Effects) {
         self.executor.enter(slot, now, &mut self.probe);
         if let Err(cause) = command::validate(value) {
             self.unsupported
                 .get_or_insert(Unsupported::Command { slot, cause });
         }
-        // The rest of this step executes nothing either, and the halt discards its effects.
+        // Later slots in this step are not executed either, and the halt discards the step's
+        // effects.
         if self.unsupported.is_some() {
             fx.halt = Some(Halt::Foreign);
             return;
@@ -188,6 +190,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         });
     }
 
+    /// Executes a command, and replies if its client waits at this replica.
     pub(super) fn execute(&mut self, place: Place, command: Command<'_>, fx: &mut Effects) {
         let ended = self.executor.apply(place, command, &mut self.probe);
         let (nonce, origin) = match command {

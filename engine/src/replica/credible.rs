@@ -1,22 +1,24 @@
-//! What no peer says that keeps to the protocol. One such message could cost more than itself: a ballot
-//! far above all others leaves no room for the next ones, and a slot far above all others is a hole
-//! that a leader fills. So they are refused whole, before any role hears of them.
+//! Sanity checks on peer messages.
+//!
+//! A single message that no correct peer would send can do lasting harm. A huge ballot leaves no
+//! room for later ballots, and a huge slot number creates a gap that a leader has to fill. Such a
+//! message is dropped before any role sees it.
 
 use super::Replica;
 use crate::ids::{Ballot, NodeId, Slot};
 use crate::message::{Message, Vote};
 use crate::state_machine::StateMachine;
 
-/// A ballot is believed up to so many rounds above the highest that was seen. Elections do not count so
-/// far while a node is away.
+/// The most rounds by which a received ballot may exceed the highest known ballot. A cluster cannot
+/// hold this many elections while a replica is down.
 pub const LEAP_MAX: u64 = 1 << 32;
 
-/// A vote, and a value that was chosen out of order, is believed up to so many slots above the chosen
-/// prefix of whoever tells of it, or above all that is known to be chosen here: who is far behind may know
-/// what the others still lack.
+/// The most slots by which an accept or an out-of-order chosen value may be ahead. The distance is
+/// measured from the sender's commit index or from the receiver's highest chosen slot, whichever is
+/// nearer, because a sender that lags far behind may still know a recent slot.
 ///
-/// Senders keep to the same bound. An acceptor ignores an accept that is further ahead of its own commit
-/// index, and a page of a promise ends before such an accept.
+/// Senders keep to the same bound. An acceptor ignores an accept that is further ahead of its own
+/// commit index, and a page of a promise ends before such an accept.
 pub const SPAN_MAX: u64 = 1 << 20;
 
 /// Ends a page of a promise before its first accept that is more than [`SPAN_MAX`] slots above `base`,
@@ -32,7 +34,7 @@ pub(super) fn end_page_within_span(votes: &mut Vec<Vote>, base: Slot) -> Option<
 }
 
 impl<M: StateMachine, P> Replica<M, P> {
-    /// Whether a peer can have said this to this node.
+    /// Whether a correct peer `from` could have sent `message` to this replica.
     #[must_use]
     pub fn is_credible(&self, from: NodeId, message: &Message) -> bool {
         let me = self.config.node;
@@ -45,7 +47,7 @@ impl<M: StateMachine, P> Replica<M, P> {
                 || slot.since(self.learner.chosen_end()) <= SPAN_MAX
         };
         match message {
-            // Whoever leads, or wants to, speaks at a ballot of its own.
+            // A leader or candidate uses a ballot of its own.
             Message::Canvass { ballot }
             | Message::Prepare { ballot, .. }
             | Message::Heartbeat { ballot, .. }
@@ -56,7 +58,7 @@ impl<M: StateMachine, P> Replica<M, P> {
                 chosen_below,
                 ..
             } => ballot.node == from && known(ballot) && near(*slot, *chosen_below),
-            // Others answer at the ballot that they were asked for.
+            // A reply carries the ballot of the request, which belongs to this replica.
             Message::CanvassReply {
                 ballot, promised, ..
             }

@@ -1,5 +1,5 @@
-//! Who waits for an answer: commands until they are applied, reads until a round confirms that this
-//! node still leads.
+//! Client requests that await a reply. A command waits until it is applied, and a read until a
+//! heartbeat round confirms that this replica is still the leader.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -10,7 +10,7 @@ use crate::ids::{Ballot, ClientAddr, NodeSet, SessionId, Slot};
 use crate::message::RequestId;
 use crate::probe::Probe;
 
-/// Names a request among all that wait: nonces are a client's own, numbers those of a session.
+/// Identifies a pending request. A nonce is unique per client, and a sequence number per session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Key {
     pub(super) id: RequestId,
@@ -18,7 +18,7 @@ pub(super) struct Key {
 }
 
 impl Key {
-    /// The key of a request of this client.
+    /// Returns the key of a request. `client` is part of the key only if `id` is a nonce.
     pub(super) const fn of(id: RequestId, client: ClientAddr) -> Self {
         let client = match id {
             RequestId::Nonce(_) => client,
@@ -28,34 +28,34 @@ impl Key {
     }
 }
 
-/// Who waits for the reply to a command, and at which ballot it was taken in.
+/// The commands that await a reply, each with its client and the ballot that admitted it.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Desk {
     pub(super) waiting: Table<Key, (ClientAddr, Ballot)>,
 }
 
 impl Desk {
-    /// The request is answered, or refused: says to whom, if anybody waits for it.
+    /// Removes a request that is being answered or refused. Returns its client if it was pending.
     pub(super) fn leave(&mut self, key: Key) -> Option<ClientAddr> {
-        // Everybody applies commands, and clients wait at a leader alone.
+        // Fast path for followers, which apply every command but have no waiting clients.
         if self.waiting.is_empty() {
             return None;
         }
         self.waiting.remove(&key).map(|(from, _)| from)
     }
 
-    /// How many were taken in at this ballot, and wait.
+    /// The number of pending requests that were admitted at `ballot`.
     pub(super) fn taken_at(&self, ballot: Ballot) -> usize {
         self.taken_in(ballot).count()
     }
 
-    /// How many registrations were taken in at this ballot, and wait.
+    /// The number of pending registrations that were admitted at `ballot`.
     pub(super) fn registrations(&self, ballot: Ballot) -> usize {
         let is_one = |id| matches!(id, RequestId::Nonce(_));
         self.taken_in(ballot).filter(|id| is_one(*id)).count()
     }
 
-    /// The sessions of the commands that were taken in at this ballot, and wait.
+    /// The sessions of the pending commands that were admitted at `ballot`.
     pub(super) fn sessions(&self, ballot: Ballot) -> BTreeSet<SessionId> {
         let session = |id| match id {
             RequestId::Numbered(session, _) => Some(session),
@@ -70,58 +70,59 @@ impl Desk {
         taken_in.map(|(key, _)| key.id)
     }
 
-    /// At how many ballots those who wait were taken in.
+    /// The number of distinct ballots at which the pending requests were admitted.
     pub(super) fn leaderships(&self) -> usize {
         let ballots = self.waiting.values().map(|(_, taken)| *taken);
         ballots.collect::<BTreeSet<_>>().len()
     }
 
-    /// Forgets who was taken in before this ballot: they have long asked elsewhere.
+    /// Drops the requests admitted before `ballot`. Their clients have long since retried
+    /// elsewhere.
     pub(super) fn forget_before(&mut self, ballot: Ballot) {
         self.waiting.retain(|_, (_, taken)| *taken >= ballot);
     }
 
-    /// A client asks. Says at which ballot the request was taken in before, if it waits already.
+    /// Adds a request. If it was already pending, returns the ballot that admitted it before.
     pub(super) fn wait(&mut self, key: Key, from: ClientAddr, ballot: Ballot) -> Option<Ballot> {
         let old = self.waiting.insert(key, (from, ballot));
         old.map(|(_, taken)| taken)
     }
 }
 
-/// A read that waits.
+/// A pending read.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Read {
     pub(super) from: ClientAddr,
     pub(super) id: RequestId,
     pub(super) operation: Bytes,
-    /// All slots below must be applied first.
+    /// The read index: all earlier slots must be applied before the read is answered.
     pub(super) below: Slot,
-    /// This confirmation round must be answered by a quorum first.
+    /// The heartbeat round that a quorum must acknowledge before the read is answered.
     pub(super) round: u64,
 }
 
-/// Reads and the rounds that confirm that this node still leads.
+/// The pending reads, and the heartbeat rounds that confirm this replica's leadership for them.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Reads {
     pub(super) queue: VecDeque<Read>,
-    /// The last round that was sent.
+    /// The latest round that was sent.
     pub(super) round: u64,
-    /// Who answered it.
+    /// The replicas that have acknowledged `round`.
     pub(super) answers: NodeSet,
-    /// The last round that a quorum answered.
+    /// The latest round that a quorum has acknowledged.
     pub(super) confirmed: u64,
 }
 
 impl Reads {
-    /// A new ballot: rounds go on counting, and none is confirmed.
+    /// Starts an unconfirmed round for a new ballot. Round numbers continue across ballots.
     pub(super) fn restart(&mut self) {
         self.answers = NodeSet::default();
         self.confirmed = self.round;
         self.round += 1;
     }
 
-    /// The round that a heartbeat carries: a new one, unless reads wait for the answers to the
-    /// last.
+    /// Returns the round for the next heartbeat. This is a new round, unless a read still waits for
+    /// the current round to be confirmed.
     pub(super) fn round<P: Probe>(&mut self, probe: &mut P) -> u64 {
         let pending =
             self.confirmed < self.round && self.queue.iter().any(|read| read.round <= self.round);
@@ -134,7 +135,7 @@ impl Reads {
         self.round
     }
 
-    /// What each read waits for.
+    /// The round that each pending read waits for.
     pub(super) fn rounds(&self) -> impl Iterator<Item = u64> {
         self.queue.iter().map(|read| read.round)
     }

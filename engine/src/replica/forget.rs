@@ -1,8 +1,9 @@
-//! Snapshots: when one is taken, what may be forgotten then, and how a replica that lags behind what the
-//! others still know gets one.
+//! Compaction: taking snapshots, dropping the values that they cover, and transferring a snapshot
+//! to a replica that needs compacted slots.
 //!
-//! A snapshot counts once it is durable, a fetched one as well as one's own: before that nothing is
-//! forgotten, and nothing is installed.
+//! A local or fetched snapshot takes effect only once it is durable. Until then, no value is
+//! dropped and the snapshot is not installed. The exception is a snapshot that is fetched during a
+//! log repair, which is installed in memory at once.
 
 use synod_port::files::Bytes;
 
@@ -24,8 +25,8 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Counts a value that was applied, and says whether a snapshot is due behind it: at the same slots on
-    /// all replicas, whenever they apply them.
+    /// Counts an applied value and returns whether a snapshot is due after it. The result depends
+    /// only on the log, so all replicas take snapshots at the same slots.
     pub(super) fn count_for_snapshot(&mut self, value: &Value) -> bool {
         let below = self.executor.applied_below();
         let (slots, bytes) = (self.config.snapshot_slots, self.config.snapshot_bytes);
@@ -39,7 +40,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         is_due
     }
 
-    /// A snapshot is wanted now, beside those that are due.
+    /// Takes an extra snapshot now. Does nothing if the newest snapshot is up to date, another is
+    /// in progress, or the log is being repaired.
     pub fn on_snapshot(&mut self, fx: &mut Effects) {
         let newest = self.snapshots.durable.back();
         if newest.is_none_or(|newest| newest.name.below < self.executor.applied_below()) {
@@ -47,9 +49,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Something is damaged that a snapshot of all slots below this one makes up for.
+    /// Handles corruption that a snapshot of all slots below `below` will make obsolete.
     pub(crate) fn on_damage(&mut self, below: Slot, fx: &mut Effects) {
-        // One that is on its way to the disk already may rest on what is damaged.
+        // A snapshot that is already being saved may depend on the corrupt file.
         let late = self.is_saving();
         self.take_snapshot(fx);
         if late || self.awaited().unwrap_or_default() < below {
@@ -57,7 +59,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Takes the snapshot that is wanted, once it does without what is damaged.
+    /// Takes the snapshot that replaces corrupt data, once enough slots are applied.
     pub(super) fn make_up_for_damage(&mut self, fx: &mut Effects) {
         let applied = self.executor.applied_below();
         if self.snapshots.wanted.is_some_and(|below| below <= applied) {
@@ -65,23 +67,24 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Takes a snapshot, unless one is to become durable already.
+    /// Starts a snapshot, unless another is in progress or the log is being repaired.
     pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
-        // One that is durable says that nothing is lost.
+        // Any durable snapshot ends a repair, so take none while repairing.
         if !self.awaits_snapshot() && self.lost.is_none() {
             self.freeze(fx);
         }
     }
 
-    /// Begins a snapshot of what is applied.
+    /// Starts a snapshot of the applied state.
     pub(super) fn freeze(&mut self, fx: &mut Effects) {
         self.frozen = Some(self.executor.freeze(&mut self.probe));
         self.write_down(fx);
     }
 
-    /// Writes down as much of a state as goes into a message. A large one takes many steps, and others come
-    /// between them. At its end the log says as much as the snapshot does: if that is damaged one day, the one
-    /// before and the log make up for it.
+    /// Serialises about `message_bytes` more of the snapshot in progress, so that a large state
+    /// does not block other work. At the end, logs the commit index and saves the snapshot. If the
+    /// snapshot is corrupted later, the previous snapshot and the log can then restore the same
+    /// state.
     pub(super) fn write_down(&mut self, fx: &mut Effects) {
         self.bug_unfrozen_snapshot();
         let most = self.config.message_bytes as usize;
@@ -106,7 +109,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.save(snapshot.clone(), fx);
     }
 
-    /// The snapshot that is to become durable is of all slots below this one.
+    /// The first slot after the snapshot that is being serialised or saved, if there is such a
+    /// snapshot.
     fn awaited(&self) -> Option<Slot> {
         let saving = self.snapshots.saving.as_ref();
         let saving = saving.map(|saving| saving.name.below);
@@ -114,6 +118,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         frozen.map(|frozen| frozen.snapshot().below).or(saving)
     }
 
+    /// Asks the disk to make `snapshot` durable, in place of any snapshot in progress.
     pub(super) fn save(&mut self, snapshot: Snapshot, fx: &mut Effects) {
         let chosen = self.learner.chosen_below();
         contract!(
@@ -130,7 +135,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx.snapshot = Some(snapshot);
     }
 
-    /// The snapshot of all slots below is durable.
+    /// Handles the news that the snapshot of all slots below `below` is durable.
     pub fn on_saved(&mut self, now: Mono, below: Slot, fx: &mut Effects) {
         let saving = &mut self.snapshots.saving;
         let Some(saved) = saving.take_if(|saving| saving.name.below == below) else {
@@ -142,7 +147,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         } else if self.logged_chosen < below && self.has_unlogged_values() {
             self.log_installed(below, fx);
         } else if self.logged_chosen < below && self.lost.is_none() {
-            // It was fetched, and values that came meanwhile do as well.
+            // The snapshot was fetched, but catch-up has meanwhile logged the same slots.
             self.log_chosen(below, fx);
         }
         self.keep(saved.snapshot);
@@ -150,13 +155,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.make_up_for_damage(fx);
     }
 
+    /// Retains `snapshot` for peers, and drops the values that no retained snapshot needs.
     pub(super) fn keep(&mut self, snapshot: Snapshot) {
         let kept_from = self.snapshots.keep(snapshot);
         let kept_from = self.bug_snapshot_restart_loop(kept_from);
         self.librarian.forget_below(kept_from);
     }
 
-    /// Goes on from a snapshot of a peer.
+    /// Replaces the applied state with a snapshot that is ahead of the commit index.
     pub(super) fn install(&mut self, now: Mono, snapshot: &Snapshot, fx: &mut Effects) {
         let Ok(executor) = self.load(&snapshot.state) else {
             return;
@@ -175,7 +181,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             below > chosen,
             "the installed snapshot at slot {below} is not ahead of the commit index {chosen}"
         );
-        // It lags, so others have led.
+        // Another leader must have chosen the slots that this replica lacks.
         self.step_down(now, fx);
         self.executor = executor;
         self.snapshots.applied = 0;
@@ -190,11 +196,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.fetch(now, fx);
     }
 
+    /// Deserialises the state in a snapshot.
     pub(super) fn load(&self, state: &[u8]) -> Result<Executor<M>, Malformed> {
         Executor::load(state, self.config.sessions as usize, self.executor.salt())
     }
 
-    /// Goes on with a snapshot that was begun, from a byte on; if it is gone, begins with the newest.
+    /// Sends the chunk at offset `at` of the snapshot of all slots below `below`. If that snapshot
+    /// is gone, offers the newest instead.
     pub(super) fn send_snapshot(&mut self, to: NodeId, below: Slot, at: u64, fx: &mut Effects) {
         let begun = |held: &Held| held.name.below == below && at < held.name.length;
         match self.snapshots.durable.iter().position(begun) {
@@ -203,7 +211,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Sends the beginning of the newest snapshot.
+    /// Sends the first chunk of the newest snapshot.
     pub(super) fn offer_snapshot(&mut self, to: NodeId, fx: &mut Effects) {
         if let Some(newest) = self.snapshots.durable.len().checked_sub(1) {
             self.send_part(to, newest, 0, fx);
@@ -226,8 +234,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx.sends.push((To::One(to), part));
     }
 
-    /// A peer was sending this snapshot when the node stopped, and these are its first bytes. It may have begun
-    /// to come anew meanwhile.
+    /// Resumes a snapshot download from `bytes`, which were saved before a restart. A download that
+    /// has started since is replaced only if it is a shorter prefix of the same snapshot.
     pub(crate) fn on_begun(&mut self, name: Name, bytes: Vec<u8>) {
         let is_needed = name.below > self.learner.chosen_below();
         let is_part = (bytes.len() as u64) < name.length;
@@ -245,6 +253,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Adds a chunk to the snapshot download, and then requests the next chunk or saves the
+    /// snapshot.
     #[expect(
         clippy::too_many_arguments,
         reason = "the fields of a part, taken apart by the caller"
@@ -260,8 +270,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         let chosen = self.learner.chosen_below();
-        // The one that ends a repair is the newest when it does.
-        // On a full disk, the local one makes room for the peer's.
+        // Ignore the chunk while another snapshot is in progress, if that snapshot is ahead of the
+        // commit index, ends a repair (it must be the newest at that time), or has to free disk
+        // space first.
         let later =
             |awaited: Slot| self.lost.is_some() || self.is_low_on_space() || awaited > chosen;
         if below <= chosen || self.awaited().is_some_and(later) {
@@ -274,8 +285,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let in_vain = other.is_some_and(|known| known.is_in_vain(peers));
         let is_other = other.is_some();
         if self.probe.flip(Bug::SnapshotPartsMixed, is_other, false) {
-            // Only who is asked at present can say that it has no more of the one that was begun. Once all were
-            // asked in vain, perhaps because their answers come later than the next question, anybody can.
+            // The first chunk of another snapshot means that the sender lacks the snapshot being
+            // downloaded. Only the current source is believed. Once the download has stalled,
+            // possibly because replies arrive after the source has changed, any peer is believed.
             if at > 0 || (!in_vain && self.librarian.source() != Some(from)) {
                 return;
             }
@@ -283,7 +295,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.librarian.pass_on(now);
                 return self.fetch(now, fx);
             }
-            // Perhaps nobody was within reach. Who answers now is asked for the rest of it first.
+            // The peers may have been unreachable. Ask this peer for the rest before giving up.
             if let Some(begun) = download.as_mut().filter(|begun| !begun.is_last_chance) {
                 (begun.asked, begun.is_last_chance) = (0, true);
                 let more = self.snapshots.question(chosen, peers);
@@ -299,7 +311,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             is_last_chance: false,
         });
         if at != begun.bytes.len() as u64 {
-            // Who was asked for whatever helps offers this one again.
+            // A plain catch-up request was answered with the same snapshot, so resume the download.
             if at == 0 && begun.is_in_vain(peers) {
                 begun.asked = 0;
                 let more = self.snapshots.question(chosen, peers);
@@ -325,7 +337,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let sound = snapshot.sum == sum;
         if self.flip(Bug::SnapshotPartsMixed, sound, true) {
             if self.load(&snapshot.state).is_err() {
-                // It is what the peer has. A newer state machine may have written it.
+                // The checksum matches, so a newer state machine may have written the snapshot.
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
             }

@@ -1,4 +1,5 @@
-//! Heartbeats: the leader is alive, what is chosen, and who still follows it.
+//! Heartbeats: they show that the leader is alive, carry its commit index, and confirm that a
+//! quorum still follows it.
 
 use super::{Replica, WITNESS_PATIENCE};
 use crate::bugs::Bug;
@@ -11,10 +12,11 @@ use crate::probe::Probe;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// No heartbeat has this round, so an answer to it confirms no read.
+/// A round number that no heartbeat uses, so a reply with this round confirms no read.
 const NO_ROUND: u64 = 0;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
+    /// Sends a heartbeat to all peers, if this replica is the leader.
     pub(super) fn heartbeat(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;
@@ -67,8 +69,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         self.follow(now, from, ballot, fx);
-        // Who cannot vote is no reason to go on leading: during a repair for what is still open, and without a
-        // disk for anything.
+        // A follower that cannot accept must not keep the leader in office. It stays silent if its
+        // disk hangs, or if it is repairing while slots recovered in phase 1 are still uncommitted.
         let hangs = self.disk_hangs(now, WITNESS_PATIENCE);
         let hangs = self.flip(Bug::HungWitnessCounts, hangs, false);
         if !hangs && (self.lost.is_none() || chosen_below >= reported_below) {
@@ -78,8 +80,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.repair(ballot, reported_below, fx);
     }
 
-    /// A value came from the leader of this ballot. Its heartbeats may wait behind a window on a full link, and the
-    /// votes for a slow disk: so that it does not take that for the loss of its quorum, it is answered unasked.
+    /// Sends an unsolicited heartbeat reply after an accept, if this follower has been silent for
+    /// long. Heartbeats can queue behind accepts on a saturated link, and acknowledgements can wait
+    /// for a slow disk. Without this reply, the leader would conclude that it has lost its quorum.
     pub(super) fn speak_up(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         if self.elector.is_silent(now)
             && self.lost.is_none()

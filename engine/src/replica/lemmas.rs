@@ -1,5 +1,5 @@
-//! The lemmas that join the roles: what one of them knows, the others go by. They hold between any two
-//! steps, whatever came, so a role that goes its own way is seen at once, and not when somebody is hurt.
+//! Invariants that relate the roles to each other. They hold between any two steps, whatever the
+//! input, so an inconsistency is detected before it affects a client.
 
 use super::Replica;
 use super::desk::Read;
@@ -13,12 +13,13 @@ use crate::roles::proposer::{Lead, Phase, REACH_MAX, Recovery};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
-/// No alarm is further ahead than so many of the longest patience that is configured: who campaigns in
-/// vain, and who has no answer, waits that much longer each time.
+/// The most that a deadline may lie ahead, as a multiple of the longest configured timeout.
+/// Election and retransmission timeouts back off up to this factor.
 pub(crate) const PATIENCE_MAX: u64 = 8;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Holds them. Whoever steps a replica asks for this behind each step, unless it halts.
+    /// Asserts the invariants, if the probe enables assertions. The caller should do this after
+    /// every step that does not halt.
     pub fn holds_together(&self) {
         if !self.probe.contracts() {
             return;
@@ -37,8 +38,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.owes_no_read();
     }
 
-    /// Holds the lemma that everybody wakes up in time. Others may do the work of who sleeps for ever, so
-    /// that nobody would notice.
+    /// Asserts that no timer is set too far ahead. Such a fault could otherwise go unnoticed,
+    /// because other replicas take over the work of a replica that never wakes up.
     pub fn wakes_in_time(&self, now: Mono) {
         if !self.probe.contracts() {
             return;
@@ -59,13 +60,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// The elector's stand, the proposer's phase and the acceptor's promise are of one ballot.
+    /// Asserts that the election state, the proposer's phase and the promise agree on the ballot.
     fn strives_as_one(&self) {
         let stand = self.elector.stand();
         let is_at_it = match (stand, self.proposer.phase()) {
             (Stand::Leading(ballot), Phase::Leading(lead)) => lead.ballot == ballot,
             (Stand::Campaigning(ballot), Phase::Recovering(recovery)) => recovery.ballot == ballot,
-            // Its own promise comes first.
+            // Phase 1 starts only once the candidate's own promise is durable.
             (Stand::Campaigning(ballot), Phase::Idle) => !self.outbox.has_promise(ballot),
             (Stand::Following | Stand::Canvassing { .. }, Phase::Idle) => true,
             _ => false,
@@ -89,7 +90,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             promised >= durable,
             "the acceptor's promise {promised} is below the durable promise {durable}"
         );
-        // Whoever repairs itself may depose the leader that it follows.
+        // A repairing replica may promise a higher ballot to depose the leader that it follows.
         let followed = self.elector.followed().filter(|_| self.lost.is_none());
         contract!(
             self.probe,
@@ -121,7 +122,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Clients who find no room are told so: nothing grows behind a quorum that does not answer.
+    /// Asserts that the command and read queues are bounded, even while no quorum responds.
     fn waits_in_bounds(&self) {
         let (queued, reads) = (self.proposer.queued(), self.reads.queue.len());
         let most = self.config.queue;
@@ -139,8 +140,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// Holds the lemma that a peer's message, which brought so many values, found room for them: what waits for a
-    /// slow disk is bounded in number, and so in bytes, since no value is longer than a batch.
+    /// Asserts that the disk backlog had room for a peer's message with `brought` values. This
+    /// bounds the number of unsynced records and hence their bytes, since no value exceeds a batch.
     pub(super) fn had_room_for(&self, brought: usize) {
         if !self.probe.contracts() {
             return;
@@ -156,7 +157,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// A leader's values are on their way in a window of open slots, under a promise that is durable.
+    /// Asserts that the leader's promise is durable and that its window is bounded and holds no
+    /// committed slot.
     fn leads_in_order(&self, lead: &Lead) {
         self.leads_at_its_promise(lead.ballot);
         let durable = self.outbox.promise();
@@ -206,11 +208,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// Holds the lemma that whoever asked this leader, and waits, waits for something: its request is
-    /// queued, or on its way. Who is forgotten asks in vain for as long as this node leads.
+    /// Asserts that every request admitted at `ballot` is queued or in flight. Retries of a request
+    /// that was lost would be ignored for as long as this replica leads.
     pub(super) fn forgets_nobody(&self, ballot: Ballot) {
         let below = self.learner.chosen_below();
-        // What is chosen and cannot be released yet is on no way any more.
+        // A value that is chosen out of order is neither queued nor in flight, so the count would
+        // be off.
         if !self.probe.contracts() || self.learner.chosen_end() > below {
             return;
         }
@@ -239,7 +242,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// What is chosen goes on at once: it is applied, and nobody keeps a vote for it.
+    /// Asserts that committed slots are applied and their accepts dropped, and that a snapshot
+    /// covers every compacted slot.
     fn forgets_what_is_settled(&self) {
         let below = self.learner.chosen_below();
         contract!(
@@ -264,7 +268,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// A read waits for a leader's quorum, or for a slot: for nothing else.
+    /// Asserts that a pending read waits only at a leader, and only for a quorum or its read index.
     fn owes_no_read(&self) {
         let Some(first) = self.reads.queue.front() else {
             return;

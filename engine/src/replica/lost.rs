@@ -1,15 +1,17 @@
-//! What a node has to know of votes that it may have lost.
+//! The state of a log repair.
 
 use crate::ids::{Ballot, Lsn, Slot};
 
-/// Votes that may be lost, and what makes up for them.
+/// A log repair in progress: corruption may have destroyed accepts of this replica.
 #[derive(Clone, Copy, Hash, Debug)]
 pub(super) struct Lost {
-    /// They were at this ballot or below.
+    /// The highest ballot that a lost accept can have: the promise when the repair began.
     pub at_most: Ballot,
-    /// Where what can rest on them ends: where what a leadership above was told of does, or, at no ballot, where
-    /// the log says that they do.
+    /// The applied index that the repair must reach, once known, with the ballot of the leader that
+    /// reported it. That ballot is above `at_most`, or [`Ballot::ZERO`] if the index comes from the
+    /// salvaged log.
     pub bound: Option<(Ballot, Slot)>,
-    /// The last record of what was written again. The old log goes with the repair.
+    /// The last record that was copied to the new log. It must be durable before the repair ends,
+    /// because the old log is deleted then.
     pub rewritten: Lsn,
 }

@@ -39,7 +39,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again afterwards.
+    /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again
+    /// afterwards.
     pub(crate) fn on_compact(&mut self, fx: &mut Effects) {
         self.snapshots.saving = None;
         self.take_snapshot(fx);
@@ -55,27 +56,27 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .sum()
     }
 
-    /// Whether an accept for `slot` may use scarce space. An accept below the highest one does, since the log
-    /// cannot be compacted before those slots are chosen.
+    /// Whether an accept for `slot` may use scarce space. An accept below the highest accepted slot
+    /// may, since the log cannot be compacted before those slots are chosen.
     pub(super) fn has_space_for(&self, slot: Slot) -> bool {
         !self.is_low_on_space() || slot < self.acceptor.end()
     }
 
-    /// Whether this leader has been short of space for so long that another node should try.
+    /// Whether this leader has been short of space for so long that another replica should lead.
     pub(super) fn leads_without_space(&mut self, now: Mono) -> bool {
         let patience = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
         let Some(since) = &mut self.low_space_since else {
             return false;
         };
-        // Each leadership gets the full time, so that reads go on when every disk is full.
+        // Each new leader gets the full time, so that reads continue when every disk is full.
         if self.elector.leads().is_none() || self.config.nodes == 1 {
             *since = now;
         }
         (now - *since).0 > patience
     }
 
-    /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until a snapshot
-    /// covers it, the log must not claim a higher commit index.
+    /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until
+    /// a snapshot covers it, the log must not claim a higher commit index.
     pub(super) fn has_unlogged_values(&self) -> bool {
         self.unlogged_below > self.logged_chosen
     }

@@ -1,12 +1,15 @@
-//! The replica: joins the roles, and is the only one who knows them all.
+//! The replica: the Multi-Paxos protocol, composed from the [roles](crate::roles).
 //!
-//! Typed messages, requests and durability come in; [`Effects`] go out. It never waits: what must
-//! wait for the disk is in the [outbox](crate::outbox). The entry points are here; `phase1` holds
-//! elections, `propose`, `vote` and `commit` what phase 2 is for a leader, for a voter and for who
-//! learns, `heartbeat` what a leader says of itself, `catch_up` what those ask who missed something,
-//! `forget` snapshots, `rewrite` how open votes make way for them, `repair` what follows from a damaged log
-//! (`lost`), `serve` what clients ask, `desk` who of them waits, `admission` who gets a session, and `lemmas` what
-//! joins the roles.
+//! Its inputs are typed messages, client requests, deadlines and disk completions, and its outputs
+//! are [`Effects`]. It never blocks: a reply that needs a durable write waits in the
+//! [outbox](crate::outbox).
+//!
+//! This file has the entry points. Each submodule handles a part of the protocol, such as phase 1,
+//! proposing, accepting, committing, catch-up, compaction or log repair.
+//!
+//! Slot bounds are exclusive. The *commit index* is the first slot that is not known to be chosen,
+//! and the *applied index* is the first slot that is not applied. Calls of `flip` and of `bug_*`
+//! methods are the hooks of [injected bugs](crate::bugs).
 
 mod admission;
 mod catch_up;
@@ -59,22 +62,25 @@ use lost::Lost;
 use overruled::Overruled;
 use snapshots::Snapshots;
 
-/// A leader whose disk answers nothing for so many of the longest election timeouts hands over, if others go on
-/// without it.
+/// A leader resigns if its disk completes nothing for this many maximum election timeouts while its
+/// followers commit without it.
 const DISK_PATIENCE: u64 = 4;
 
-/// After so many it hands over in any case, and nobody is to count on a follower either, and no candidate on
-/// promises. They are more, since a leader whose followers are slow may have no successor: an election waits for
-/// the same disks.
+/// A disk counts as hung after this many maximum election timeouts. A leader then resigns in any
+/// case, a follower stops replying to heartbeats, and a candidate stops waiting for promises. This
+/// exceeds [`DISK_PATIENCE`] because a leader with slow followers may have no successor: an
+/// election waits for the same disks.
 const WITNESS_PATIENCE: u64 = 16;
 
-/// So many bytes of values may wait for the disk, if each is as long as a batch may be; more where twice the
-/// window needs it.
+/// The most bytes of values that may wait for the disk, counting each value as a full batch. Twice
+/// the window is allowed even if it exceeds this.
 const BACKLOG_BYTES: usize = 1 << 28;
 
-/// One replica of the library, without bytes and files. Its hash is of all that it knows: two with
-/// equal hashes do the same, as far as neither what [`Dice`] draws, nor how long a disk hangs or a session
-/// waits to be used, nor how much of the log is overruled, matters.
+/// A Multi-Paxos replica that works on typed messages and records instead of bytes and files.
+///
+/// The hash covers the protocol state, so replicas with equal hashes behave alike. It excludes the
+/// state of the RNG ([`Dice`]), the duration of a disk stall, the age of unused sessions, and the
+/// amount of superseded accepts in the log.
 #[derive(Clone, Hash, Debug)]
 pub struct Replica<M, P> {
     config: Config,
@@ -93,38 +99,42 @@ pub struct Replica<M, P> {
     reads: Reads,
     snapshots: Snapshots,
     overruled: Overruled,
-    /// The state as of a snapshot that is being written down.
+    /// The snapshot that is being serialised.
     frozen: Option<Frozen<M>>,
-    /// The log was damaged: this node is no witness yet.
+    /// The log repair in progress. Until it ends, this replica neither promises nor accepts.
     lost: Option<Lost>,
     /// The committed command that halted this replica.
     unsupported: Option<Unsupported>,
-    /// While disk space is low: since when, or since when this node has led meanwhile.
+    /// While disk space is low: the time when the shortage began or when this replica became
+    /// leader, whichever is later.
     low_space_since: Option<Mono>,
     /// The end of the chosen values that were applied without a log record, for lack of disk space.
     unlogged_below: Slot,
-    /// From there on the candidate of the promised ballot asked for votes when it was last given time.
+    /// The highest start slot that the candidate of the promised ballot has asked for in a prepare.
     asked_from: Slot,
-    /// The highest ballot that was ever seen, its own included; campaigns start above it.
+    /// The highest ballot seen so far, including this replica's own. A campaign uses a higher
+    /// ballot.
     seen: Ballot,
-    /// The last ballot that this node led in this boot.
+    /// The last ballot at which this replica led since startup.
     led: Option<Ballot>,
-    /// When a leader speaks next, whether or not it has anything to say.
+    /// When the leader sends its next heartbeat.
     heartbeat_at: Mono,
-    /// The log says that all slots below are chosen.
+    /// The commit index that is recorded in the log.
     logged_chosen: Slot,
-    /// Below this slot there were votes that nobody knew to be chosen when this node started.
+    /// The end of the accepts that were uncommitted at startup.
     open_below: Slot,
-    /// While a slot below is missing: votes at this ballot, below this slot, are known to be chosen.
+    /// While an earlier slot is missing: the accepts at this ballot and below this slot have
+    /// already been marked as chosen.
     looked_at: (Ballot, Slot),
-    /// Empty between steps, like `known`.
+    /// Scratch buffer for acknowledgements that became durable. Empty between steps.
     acks: Vec<Ack>,
-    /// What a leader's word makes chosen.
+    /// Scratch buffer for the values that a leader's commit index covers. Empty between steps.
     known: Vec<(Slot, Value)>,
 }
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// A replica that comes back from its files, and applies what it knows to be chosen.
+    /// Creates a replica from its recovered state, and applies the values that are known to be
+    /// chosen.
     #[must_use]
     pub fn new(
         config: Config,
@@ -140,7 +150,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         replica
     }
 
-    /// One that has its promise and its incarnation, and is still to [`recover`](Self::recover) the rest.
+    /// Creates a replica with only the recovered promise and incarnation. The caller must then call
+    /// [`recover`](Self::recover).
     pub(crate) fn unrecovered(
         config: Config,
         entropy: [u8; 32],
@@ -194,7 +205,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// A message came from a peer, and is [credible](Self::is_credible).
+    /// Handles a message from a peer. The message must pass [`is_credible`](Self::is_credible).
     pub fn on_message(&mut self, now: Now, from: NodeId, message: Message, fx: &mut Effects) {
         let now = now.mono;
         contract!(
@@ -272,20 +283,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// A request came from a client.
+    /// Handles a request from a client.
     pub fn on_request(&mut self, now: Now, from: ClientAddr, request: Request, fx: &mut Effects) {
         self.serve(now.mono, from, request, fx);
     }
 
-    /// This node is to lead: it campaigns without asking first whether others would let it (Raft thesis
-    /// 3.10). Nothing happens if it leads or campaigns already.
+    /// Starts a campaign without a pre-vote, for a leadership transfer (Raft thesis 3.10). Does
+    /// nothing if this replica is already a leader or candidate.
     pub fn on_campaign(&mut self, now: Now, fx: &mut Effects) {
         if !self.strives() {
             self.campaign(now.mono, self.next_ballot(), fx);
         }
     }
 
-    /// The time that was asked for has come; being early does no harm.
+    /// Runs the timers that are due. Calling this before the [deadline](Self::deadline) is
+    /// harmless.
     pub fn on_deadline(&mut self, now: Now, fx: &mut Effects) {
         let now = now.mono;
         let next = self.next_ballot();
@@ -301,7 +313,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             Some(Urge::StepDown) => self.resign(now, fx),
             None => {}
         }
-        // Followers hear it and are well, so nobody else would ever relieve it.
+        // A leader with a hung disk still sends heartbeats, so no follower would start an election.
         let hinders = self.elector.leads().is_some() && self.hinders(now);
         if self.flip(Bug::HungDiskKeepsLeader, hinders, false) || self.leads_without_space(now) {
             self.resign(now, fx);
@@ -326,7 +338,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.write_down(fx);
     }
 
-    /// All records up to and including this one are durable.
+    /// Handles the news that all records up to and including `lsn` are durable.
     pub fn on_durable(&mut self, now: Now, lsn: Lsn, fx: &mut Effects) {
         let mut acks = std::mem::take(&mut self.acks);
         self.outbox.on_durable(lsn, &mut acks, &mut self.probe);
@@ -336,14 +348,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.clean_when_due(fx);
     }
 
-    /// The promise of this ballot is durable.
+    /// Handles the news that the promise of `ballot` is durable.
     pub fn on_promise_durable(&mut self, now: Now, ballot: Ballot, fx: &mut Effects) {
         for what in self.outbox.on_promise_durable(ballot, &mut self.probe) {
             self.go_on(now.mono, ballot, what, fx);
         }
     }
 
-    /// When the replica wants to be woken.
+    /// The time at which [`on_deadline`](Self::on_deadline) should be called next.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
         if self.frozen.is_some() {
@@ -357,22 +369,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         )
     }
 
-    /// How many answers wait for the disk.
+    /// The number of actions that wait for a durable write.
     pub(crate) fn backlog(&self) -> usize {
         self.outbox.len()
     }
 
-    /// Whether votes are lost: a snapshot ends that.
+    /// Whether a log repair is in progress. The next durable snapshot ends it.
     pub(crate) const fn has_lost_votes(&self) -> bool {
         self.lost.is_some()
     }
 
-    /// Whether a snapshot is to become durable.
+    /// Whether a snapshot is being serialised or saved.
     pub(crate) const fn awaits_snapshot(&self) -> bool {
         self.frozen.is_some() || self.is_saving()
     }
 
-    /// Whether a snapshot is on its way to the disk.
+    /// Whether a snapshot has been handed to the disk and is not durable yet.
     pub(crate) const fn is_saving(&self) -> bool {
         self.snapshots.saving.is_some()
     }
@@ -384,22 +396,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.unsupported
     }
 
-    /// What the replica strives for.
+    /// The replica's election state.
     pub const fn stand(&self) -> Stand {
         self.elector.stand()
     }
 
-    /// The hooks.
+    /// The replica's probe.
     pub const fn probe(&self) -> &P {
         &self.probe
     }
 
-    /// The hooks, to be drained.
+    /// Mutable access to the probe, for example to drain its instrumentation events.
     pub const fn probe_mut(&mut self) -> &mut P {
         &mut self.probe
     }
 
-    /// Holds the lemma that whoever leads has promised its own ballot and nothing above.
+    /// Asserts that the leader of `ballot` has promised exactly that ballot.
     fn leads_at_its_promise(&self, ballot: Ballot) {
         let promised = self.acceptor.promised();
         contract!(
@@ -410,19 +422,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
     }
 
-    /// The lowest ballot of this node above all that it has seen.
+    /// A ballot of this replica in the round after the highest ballot seen.
     fn next_ballot(&self) -> Ballot {
         let above = self.seen.max(self.acceptor.promised());
         above.next_for(self.config.node)
     }
 
-    /// Whether the disk is so far behind that nothing more may wait for it, in number or in bytes. For what a
-    /// leader has on its way there is always room: it would take what is dropped for lost, and be patient.
+    /// Whether the disk backlog is full, so that new accepts and commands must be turned away.
     fn is_behind(&self) -> bool {
         self.outbox.holds(self.backlog_max())
     }
 
-    /// How much may wait for the disk before nothing more is taken in.
+    /// The limit of the disk backlog, in records. A leader's window always fits, because the leader
+    /// would treat dropped accepts as lost and back off.
     fn backlog_max(&self) -> usize {
         let window = usize::try_from(self.config.window).unwrap_or(usize::MAX);
         let least = window.saturating_mul(2);
@@ -430,16 +442,18 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.config.backlog.min(fits).max(least)
     }
 
-    /// Whether the disk has owed something for more than so many of the longest election timeouts. The snapshot
-    /// that ends a repair is owed like a vote: before it, there is none.
+    /// Whether the disk has had work pending and completed none for more than `patience` maximum
+    /// election timeouts. The snapshot that ends a repair counts as pending work, because the
+    /// replica cannot accept before it is durable.
     fn disk_hangs(&mut self, now: Mono, patience: u64) -> bool {
         let repair = self.lost.is_some() && self.is_saving();
         self.outbox.owed_for(now, repair).0 / patience > self.config.election_max.0
     }
 
-    /// Whether others would do better without this leader, for its disk. They do once they have chosen what it
-    /// proposed after the disk's last sign of life. Before that a successor may have a disk as slow, and all that
-    /// is open would be voted for anew.
+    /// Whether this leader should resign because of its disk. It should once the followers have
+    /// chosen a value that it proposed after the disk stalled, or once the disk counts as hung.
+    /// Before that, a successor's disk may be just as slow, and every uncommitted slot would have
+    /// to be accepted again.
     fn hinders(&mut self, now: Mono) -> bool {
         if !self.disk_hangs(now, DISK_PATIENCE) {
             return false;
@@ -450,7 +464,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             || self.disk_hangs(now, WITNESS_PATIENCE)
     }
 
-    /// Whether this node leads, or wants to.
+    /// Whether this replica is a leader or a candidate in phase 1.
     fn strives(&self) -> bool {
         matches!(
             self.elector.stand(),

@@ -1,4 +1,4 @@
-//! Elections and phase 1: canvass, campaign, promise, and the takeover.
+//! Elections and phase 1: pre-vote, prepare, promise, and becoming or ceasing to be the leader.
 
 use super::credible::end_page_within_span;
 use super::desk::Key;
@@ -17,7 +17,7 @@ use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Patience is over: asks whether a campaign at this ballot could succeed.
+    /// Starts a pre-vote for `ballot`, after the election timeout has expired.
     pub(super) fn canvass(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         self.abandon(fx);
         fx.sends.push((To::Peers, Message::Canvass { ballot }));
@@ -29,8 +29,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Whether promises may still come that take their time on slow disks: one of this node, or those that its
-    /// campaign has asked for, and that tell all that it lacks. At another ballot all of them would begin anew.
+    /// Whether to postpone the next election because promises may still be waiting for slow disks.
+    /// That is so if this replica's own promise is not durable yet, or if its campaign is recent
+    /// and its prepare still starts at the commit index. A new ballot would make every disk start
+    /// over.
     pub(super) fn awaits_promises(&mut self, now: Mono) -> bool {
         if self.disk_hangs(now, WITNESS_PATIENCE) {
             return false;
@@ -45,11 +47,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.outbox.awaits_promise() || (asks_rightly && has_time)
     }
 
+    /// Answers a peer's pre-vote request.
     pub(super) fn on_canvass(&mut self, now: Mono, from: NodeId, ballot: Ballot, fx: &mut Effects) {
         self.learn_of(ballot);
         let promised = self.acceptor.promised();
         let would = self.elector.grants(ballot, promised, now, &mut self.probe);
-        // Another promise would wait for the one that is on its way to the disk.
+        // A new promise would have to wait for the promise that is being written.
         let is_free = !self.outbox.awaits_promise() && !self.disk_hangs(now, WITNESS_PATIENCE);
         let granted = would && self.lost.is_none() && is_free;
         fx.sends.push((
@@ -63,6 +66,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         ));
     }
 
+    /// Counts a pre-vote reply. The reply also lets a replica that hears no leader catch up.
     pub(super) fn on_canvass_reply(
         &mut self,
         now: Mono,
@@ -80,17 +84,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Somebody has promised this ballot, or wants to lead it: the next campaign is above it.
+    /// Notes a ballot that a peer has promised or asked for, so that the next campaign exceeds it.
     fn learn_of(&mut self, ballot: Ballot) {
         if self.flip(Bug::RefusalTeachesNoBallot, ballot > self.seen, false) {
             self.seen = ballot;
         }
     }
 
-    /// Begins a campaign: the peers are asked once this node's own promise is durable, so a ballot
-    /// is never used twice.
+    /// Starts a campaign. The prepare is sent only once this replica's own promise is durable, so
+    /// that no ballot is used twice, even across a crash.
     pub(super) fn campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        // It was granted this before its log was damaged, perhaps.
+        // A pre-vote grant can arrive late, from before the corruption was found.
         if self.lost.is_some() {
             return;
         }
@@ -105,12 +109,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.ask_for_promise(ballot, AfterPromise::Campaign, fx);
     }
 
+    /// Asks the disk to make the promise of `ballot` durable, and queues `then` until it is.
     pub(super) fn ask_for_promise(&mut self, ballot: Ballot, then: AfterPromise, fx: &mut Effects) {
         self.outbox.after_promise(ballot, then, &mut self.probe);
         fx.promise = Some(ballot);
     }
 
-    /// The promise of this ballot is durable; goes on with what waited for it.
+    /// Runs an action that waited for the promise of `ballot` to become durable.
     pub(super) fn go_on(
         &mut self,
         now: Mono,
@@ -127,7 +132,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         );
         match what {
             AfterPromise::Promise(to, message) => {
-                // Only now can the candidate go on.
+                // The candidate could not proceed until now, so restart the election timer.
                 if self.elector.followed().is_none() {
                     self.elector.on_promise(ballot, now, &mut self.probe);
                 }
@@ -144,6 +149,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Sends the prepare for `ballot` to all peers, and counts this replica's own promise.
     fn recover_votes(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let from = self.learner.chosen_below();
         let from = self.bug_phase1_skips_heard_prefix(from);
@@ -158,6 +164,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.on_promise(now, self.config.node, ballot, page, fx);
     }
 
+    /// Answers a prepare with a page of the promise that starts at `slot`, or rejects it.
     pub(super) fn on_prepare(
         &mut self,
         now: Mono,
@@ -172,7 +179,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
         let forgotten = slot < self.librarian.first();
         if self.flip(Bug::ForgottenSlotsAreEmpty, forgotten, false) {
-            // It cannot be told of all that was voted for, and has to catch up first.
+            // The accepts in compacted slots cannot be reported, so the candidate must catch up
+            // first.
             return self.tell_chosen(from, slot, fx);
         }
         let before = self.acceptor.promised();
@@ -194,14 +202,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if goes_on {
             self.asked_from = slot;
         }
-        // Each further page of what is open is progress, and whoever makes some is given time again. Who only
-        // lags is not waited for.
+        // A request for a further page of uncommitted slots is progress, and restarts the election
+        // timer. A candidate that is only catching up gets no extra time.
         let open = slot >= self.learner.chosen_below() && self.elector.followed().is_none();
         if ballot > before || (goes_on && open) {
             self.elector.on_promise(ballot, now, &mut self.probe);
         }
-        // The first answer may still be on a narrow link, and all that this node says next would wait behind
-        // copies of it. In case it is lost, a single vote is enough to go on from.
+        // A repeated prepare gets a single accept. The first reply may still be on a slow link,
+        // where full copies would delay every later message. If it was lost, the candidate
+        // continues from there.
         let is_told = !goes_on && self.outbox.has_promise(ballot);
         let bytes = if is_told {
             0
@@ -225,8 +234,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// What this node has to say of the slots from `from` on: what it knows to be chosen, and its
-    /// votes. With the slot where the next page starts.
+    /// Builds a promise page of about `bytes` bytes with the chosen values and accepts from slot
+    /// `from` on. Also returns the first slot of the next page, if there is more.
     fn votes_page(&mut self, from: Slot, bytes: u64) -> (Vec<Vote>, Option<Slot>) {
         let promised = self.acceptor.promised();
         let below = self.learner.chosen_below();
@@ -300,7 +309,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Catch-up has brought something, which promises need not tell.
+    /// Tells phase 1 that catch-up has advanced the commit index, so promises can skip those slots.
     pub(super) fn on_caught_up(&mut self, now: Mono, fx: &mut Effects) {
         if self.proposer.on_caught_up(now) {
             self.elector.on_progress(now, true, &mut self.probe);
@@ -308,7 +317,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Asks for those next pages of promises that do not wait for catch-up.
+    /// Requests the next page of each promise that is not waiting for catch-up.
     pub(super) fn ask_for_pages(&mut self, now: Mono, fx: &mut Effects) {
         let Stand::Campaigning(ballot) = self.elector.stand() else {
             return;
@@ -322,7 +331,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Phase 1 is complete: leads, and proposes again at its own ballot whatever might be chosen.
+    /// Becomes the leader after phase 1, and proposes again every value that might have been
+    /// chosen.
     pub(super) fn take_over(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let chosen_end = self.learner.chosen_end();
         let plan = self
@@ -355,6 +365,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.advance(now, fx);
     }
 
+    /// Resigns if a peer has rejected the current ballot in favour of a higher ballot.
     pub(super) fn on_reject(
         &mut self,
         now: Mono,
@@ -378,8 +389,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.resign(now, fx);
     }
 
-    /// Stops leading or campaigning while some may still follow it: they are told, so that they
-    /// need not wait until they miss it.
+    /// Steps down. A leader first tells its followers, so that they need not wait for a timeout.
     pub(super) fn resign(&mut self, now: Mono, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
             fx.sends.push((To::Peers, Message::Resign { ballot }));
@@ -393,7 +403,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Stops leading or campaigning, if it did.
+    /// Becomes a follower, if this replica is a leader or candidate.
     pub(super) fn step_down(&mut self, now: Mono, fx: &mut Effects) {
         if !self.strives() {
             return;
@@ -402,15 +412,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.elector.step_down(now, &mut self.probe);
     }
 
-    /// Drops what only a proposer has: clients whose commands were never proposed are told; the
-    /// others may still be answered.
+    /// Drops the proposer's state. Pending reads and commands that were never proposed are refused.
+    /// Commands in flight stay pending, because they may still be chosen.
     fn abandon(&mut self, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
             self.probe.fact(|| Fact::SteppedDown(ballot));
         }
         let unproposed = self.proposer.resign(&mut self.probe);
         for command in unproposed {
-            // Perhaps it has asked again by another connection, or was answered meanwhile.
+            // The client may have retried on another connection, or may already have its reply.
             if let Some(from) = self.desk.leave(Key::of(command.id, command.from)) {
                 self.refuse(from, command.id, fx);
             }

@@ -1,4 +1,4 @@
-//! What a leader asks of others in phase 2: its values on their way, asked again, and counted.
+//! The leader's side of phase 2: sending accepts, counting acknowledgements and retransmitting.
 
 use super::Replica;
 use crate::bugs::Bug;
@@ -13,7 +13,7 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Sends a value on its way at the ballot that this node leads, and votes for it.
+    /// Proposes `value` in `slot` to all acceptors, including the leader's own.
     pub(super) fn propose(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;
@@ -69,7 +69,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.advance(now, fx);
     }
 
-    /// Counts a durable vote; the one that makes a quorum makes the slot chosen.
+    /// Counts a durable accept of `voter`, and marks the slot as chosen if that completes a quorum.
     pub(super) fn count_vote(&mut self, now: Mono, voter: NodeId, ballot: Ballot, slot: Slot) {
         if self.elector.leads().is_none() || self.proposer.proposal(slot).is_none() {
             return;
@@ -84,10 +84,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Proposes what phase 1 brought back, and then batches, while the window has room.
+    /// Fills the window, first with the values recovered in phase 1 and then with new batches.
     pub(super) fn pump(&mut self, now: Mono, fx: &mut Effects) {
         while let Some((slot, value)) = self.proposer.recovered() {
-            // Of what catch-up has brought, phase 1 may have heard a part, or nothing.
+            // Catch-up may have learned the slot without phase 1 reporting it as chosen.
             if !self.learner.is_chosen(slot) {
                 self.propose(now, slot, value, fx);
             }
@@ -97,7 +97,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Sends again what has been on its way for too long, to those who have not voted and seem to lack it.
+    /// Retransmits overdue accepts to the peers that have not acknowledged them and seem to lack
+    /// them.
     pub(super) fn retransmit(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;

@@ -1,4 +1,4 @@
-//! Coming back: from the records of the log to the roles' state.
+//! Recovery at startup: rebuilds the state of the roles from the snapshot and the log records.
 
 use super::Replica;
 use crate::bugs::Bug;
@@ -37,7 +37,8 @@ fn logged_chosen(records: &[Record]) -> Slot {
 }
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Takes the records in, and applies what they say is chosen.
+    /// Loads the recovered snapshot and records, and applies the values that they show to be
+    /// chosen.
     pub(crate) fn recover(&mut self, recovered: Recovered, now: Mono, fx: &mut Effects) {
         let Recovered {
             promised,
@@ -86,18 +87,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 value: value.clone(),
             });
             self.apply(now, slot, &value, fx);
-            // One that was due here was taken then, or is made up for by the next.
+            // A snapshot that was due here was taken before the restart, or the next snapshot
+            // covers it.
             self.count_for_snapshot(&value);
             self.librarian.push(slot, value, &mut self.probe);
             next = slot.next();
         }
         if next < hint && !lost_is_chosen {
-            // What is behind would be forgotten, votes among it.
+            // Continuing would lose the records after the missing slot, including accepts.
             fx.halt = Some(Halt::SlotMissing(next));
         }
         self.logged_chosen = next;
         self.learner.resume(next, &mut self.probe);
-        // What is known behind a slot that is lost waits for it.
+        // Chosen values after a lost slot wait in the learner until that slot is fetched.
         while let Some((slot, value)) = prefix.pop_first() {
             self.learner.choose(slot, value, &mut self.probe);
         }
@@ -111,8 +113,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.fetch(now, fx);
     }
 
-    /// The log that was unreadable at boot has been read during the repair. The repair continues as if the
-    /// boot had salvaged these records, so it no longer needs a leader.
+    /// Handles a log that was unreadable at startup and has been read during the repair. The repair
+    /// continues as if startup had salvaged these records, so it no longer needs a leader.
     pub(crate) fn on_reread(
         &mut self,
         now: Mono,
@@ -125,7 +127,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let Some(lost) = self.lost.as_mut().filter(|_| !is_ending) else {
             return;
         };
-        // The repair must not end before the open votes are in the new log.
+        // The repair must not end before the uncommitted accepts are in the new log.
         lost.bound = None;
         self.probe.fact(|| Fact::Repairs { is_chosen: true });
         let start = snapshot.as_ref().map_or(Slot(0), |snapshot| snapshot.below);
@@ -153,10 +155,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.fetch(now, fx);
     }
 
-    /// Sorts the records of the slots from `start` on. The log says that the slots below `hint` are chosen.
+    /// Finds the latest record of each slot from `start` on. `hint` is the logged commit index.
     fn sort_records(&mut self, records: Vec<Record>, start: Slot, hint: Slot) -> LogContent {
-        // Below the hint the latest record of each slot has the chosen value; beyond it only what
-        // was learned is known to be chosen.
+        // Below `hint`, the latest record of each slot has the chosen value. From `hint` on, only
+        // `Learned` records are known to be chosen.
         let mut prefix: Sorted<Slot, Value> = Sorted::new();
         let mut votes: Sorted<Slot, Cast> = Sorted::new();
         let mut learned: Sorted<Slot, Value> = Sorted::new();
@@ -175,10 +177,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     ballot,
                     value,
                 } => {
-                    // A rewrite was cut short. The value has to be learned again, and so to be the latest record,
-                    // before a hint covers the slot.
+                    // An accept after a `Learned` record means that a rewrite was interrupted. The
+                    // value must be learned and logged again before a commit index covers the slot.
                     learned.remove(slot);
-                    // Which of them shared a block nobody knows any more.
+                    // The records do not show which accepts shared a block, so count a block for
+                    // each.
                     if let Some(old) = votes.get(slot) {
                         self.overruled.add(&old.value);
                         self.overruled.on_durable(self.config.block_bytes);
@@ -205,7 +208,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Goes on from this node's own snapshot; says where the log goes on.
+    /// Loads this replica's own snapshot. Returns the first slot after it.
     fn begin_at(&mut self, snapshot: Snapshot, fx: &mut Effects) -> Slot {
         let below = snapshot.below;
         match self.load(&snapshot.state) {
@@ -217,9 +220,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         below
     }
 
-    /// The log says what is chosen below `logged`. Of later slots that are in the snapshot it may have votes
-    /// that were overruled: the right values came with a snapshot of a peer, or were still on their way to
-    /// the disk. The log says so before it says more, for without that snapshot nothing else would.
+    /// Logs an `Installed` record if the snapshot, which ends at `start`, is ahead of the logged
+    /// commit index `logged`.
+    ///
+    /// In between, the log may hold superseded accepts: the chosen values came in a peer's
+    /// snapshot, or their records never became durable. The record must precede any later commit
+    /// index. Otherwise those accepts would pass for chosen if the snapshot were lost.
     fn log_start(&mut self, start: Slot, logged: Slot, fx: &mut Effects) {
         let alone = self.config.nodes == 1;
         if logged < start && !alone && self.flip(Bug::StartsWithoutAWord, true, false) {
@@ -228,13 +234,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Restores the acceptor. Returns its promise, which is raised to cover every accept.
     fn acceptor_comes_back(&mut self, promised: Ballot, votes: Sorted<Slot, Cast>) -> Ballot {
         self.acceptor = Acceptor::recover(promised, votes);
         self.seen = self.acceptor.promised();
         self.seen
     }
 
-    /// Where what phase 1 of the present leadership reported ends.
+    /// The end of the slots that this leader recovered in phase 1, or `None` if it is not the
+    /// leader.
     pub(super) const fn recovered_end(&self) -> Option<Slot> {
         match self.proposer.phase() {
             crate::roles::proposer::Phase::Leading(lead) => Some(lead.recovered_end),

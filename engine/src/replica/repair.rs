@@ -1,19 +1,21 @@
-//! Coming back with a damaged log, and becoming a voter again.
+//! Log repair: how a replica with a corrupt log becomes an acceptor again.
 //!
-//! A quorum may rest on a vote that is lost, so who has lost some is no witness: it votes for nothing,
-//! promises nobody, and only learns what is chosen, as everybody who lags. Its promise is intact, so every
-//! vote that may be lost was at that ballot or below. A leadership above was elected without this node:
-//! whatever was chosen below that ballot, or ever can be, somebody of that quorum had voted for, and
-//! phase 1 was told of it. Once this node knows all those slots to be chosen, nothing rests on its lost
-//! votes any more. A snapshot then says what it knows, a new log begins behind it, and what is damaged
-//! goes.
+//! A quorum may have counted an accept that is now lost. The replica therefore neither accepts nor
+//! promises, and only learns chosen values like any lagging replica.
 //!
-//! Where the log goes on behind the damage it says itself which slots lost votes can have been for (`salvage`). When
-//! all of them are chosen, any peer has the values that was not damaged at the same place. That takes no
-//! leader, so a majority of damaged nodes can repair each other.
+//! Its promise is intact, so every lost accept was at that ballot or below. A leader with a higher
+//! ballot was elected without this replica. Any value that was or can be chosen below that ballot
+//! had been accepted by a member of its quorum, and so was reported in its phase 1. Once the
+//! replica has learned all the reported slots, nothing depends on its lost accepts. It then takes a
+//! snapshot, starts a new log after the snapshot, and deletes the corrupt files.
 //!
-//! (The question is that of Alagappan et al., *Protocol-Aware Recovery for Consensus-Based Storage*, FAST
-//! '18: what is lost is not what never was.)
+//! If the log is readable after the corruption, it shows which slots the lost accepts can belong to
+//! (see `salvage` in the log). If all of those slots are chosen, any peer that is not corrupt in
+//! the same place can supply the values. This needs no leader, so a majority of corrupt replicas
+//! can repair each other.
+//!
+//! The principle that a lost accept is unknown rather than absent is from Alagappan et al.,
+//! *Protocol-Aware Recovery for Consensus-Based Storage*, FAST '18.
 
 use super::Replica;
 use super::lost::Lost;
@@ -28,8 +30,9 @@ use crate::probe::Probe;
 use crate::state_machine::StateMachine;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// The log was damaged. If what is lost was about slots that are chosen, they are all below `chosen`; what is left,
-    /// and may not be in the snapshot that ends the repair, goes into the new log.
+    /// Starts a repair. `chosen` is the logged commit index if all lost records were below it.
+    /// Surviving records of uncommitted slots are copied to the new log, because the snapshot that
+    /// ends the repair may not cover them.
     pub(super) fn begin_repair(&mut self, chosen: Option<Slot>, fx: &mut Effects) {
         let is_open =
             self.acceptor.end().max(self.learner.chosen_end()) > self.learner.chosen_below();
@@ -45,7 +48,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// The leader of this ballot, which is not deposed here, says where what it was told of ends.
+    /// Advances the repair with a heartbeat from the leader of `ballot`, whose phase 1 recovered
+    /// the slots below `reported_below`.
     pub(super) fn repair(&mut self, ballot: Ballot, reported_below: Slot, fx: &mut Effects) {
         let Some(Lost { at_most, bound, .. }) = &mut self.lost else {
             return;
@@ -59,16 +63,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
             return;
         }
-        // Each leadership above says enough. A later one was told of less when what was open before never
-        // was chosen.
+        // The bound of any such leader is safe, so keep the lowest. A later leader can report fewer
+        // slots if earlier proposals were never chosen.
         if bound.is_none_or(|(_, end)| end > reported_below) {
             *bound = Some((ballot, reported_below));
         }
         self.close_repair(fx);
     }
 
-    /// Begins the snapshot that ends a repair, once this node knows all that can rest on what it lost. For that it
-    /// needs no leader: perhaps there is none before this node votes again.
+    /// Starts the snapshot that ends the repair, once every slot that can depend on a lost accept
+    /// is applied. This needs no leader, since there may be none until this replica accepts again.
     pub(super) fn close_repair(&mut self, fx: &mut Effects) {
         let Some(Lost {
             bound: Some((_, end)),
@@ -88,9 +92,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// The leader's quorum may have counted on this node. After a promise to nobody its next word is refused,
-    /// and somebody is elected anew, without this node. So that no other can lead at that ballot, it is one
-    /// of this node's; and in the same round if there is one, or the next leader might be refused as well.
+    /// Forces a new election, because the current leader's quorum may have included this replica.
+    ///
+    /// The replica promises a higher ballot without campaigning, so it rejects the leader's next
+    /// message. The ballot is its own, so that no peer can lead at it. It is in the same round if
+    /// possible, or the next leader might be rejected as well.
     fn depose(&mut self, fx: &mut Effects) {
         let (promised, node) = (self.acceptor.promised(), self.config.node);
         let next = if node > promised.node {
@@ -104,7 +110,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// The snapshot is durable with which the repair ends.
+    /// Ends the repair, if there is a repair, now that a snapshot is durable.
     pub(super) fn end_repair(&mut self) {
         let Some(Lost { bound, .. }) = self.lost.take() else {
             return;

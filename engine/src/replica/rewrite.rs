@@ -1,9 +1,11 @@
-//! What is open is written into the log once more, so that the segments before it may go (as in the cleaning
-//! of Rosenblum and Ousterhout, *The Design and Implementation of a Log-Structured File System*, 1992).
+//! Log cleaning: copies the uncommitted slots to the end of the log, so that older segments can be
+//! deleted (Rosenblum and Ousterhout, *The Design and Implementation of a Log-Structured File
+//! System*, 1992).
 //!
-//! Each ballot casts the open votes anew. While nothing is chosen no snapshot is due, and none would help: the
-//! log has to stay from its first open vote on. So once enough is overruled, all that is open goes to the log's
-//! end, and when it is durable there a snapshot is taken that needs nothing before it.
+//! Each new ballot accepts the uncommitted slots again. While nothing is chosen, no snapshot is
+//! due, and a snapshot would not help: the log must be kept from its first uncommitted accept on.
+//! So once enough accepts are superseded, the current records are appended again. When they are
+//! durable, the replica takes a snapshot that needs no earlier segment.
 
 use super::Replica;
 use crate::bugs::Bug;
@@ -14,9 +16,11 @@ use crate::record::Record;
 use crate::state_machine::StateMachine;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Appends all that counts of the slots that are not applied. Says which record is the last, if there is any.
+    /// Appends the current records of all unapplied slots. Returns the last record, if there are
+    /// any.
     pub(super) fn rewrite(&mut self, fx: &mut Effects) -> Option<Lsn> {
-        // In the order in which they were cast. Those in chosen slots too: promises tell of a slot by its vote.
+        // Write the accepts in ballot order, as they were made. Include those of slots that are
+        // chosen out of order, because a promise reports a slot only if the slot has an accept.
         let mut votes: Vec<_> = self.acceptor.votes_from(Slot(0)).collect();
         votes.sort_by_key(|(_, cast)| cast.ballot);
         let votes = votes.into_iter().map(|(slot, cast)| Record::Vote {
@@ -41,7 +45,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         last
     }
 
-    /// Much of the log is of no use: sees to a snapshot that does without it. The second one clears it away.
+    /// Rewrites the uncommitted slots and then takes a snapshot that needs no older segment. The
+    /// old segments are deleted after the second such snapshot, since two snapshots are kept.
     pub(crate) fn clean(&mut self, fx: &mut Effects) {
         if self.lost.is_some() || self.overruled.last.is_some() {
             return;
@@ -55,7 +60,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// More of the log is durable: goes on with cleaning it, or begins when that is due.
+    /// After an fsync, takes the snapshot of a completed rewrite, or starts a rewrite if that is
+    /// due.
     pub(super) fn clean_when_due(&mut self, fx: &mut Effects) {
         let overruled = &mut self.overruled;
         overruled.on_durable(self.config.block_bytes);

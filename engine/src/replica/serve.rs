@@ -1,4 +1,4 @@
-//! Clients: what a request leads to, and when it is answered.
+//! Client requests: admitting commands, serving reads and sending replies.
 
 use synod_port::files::Bytes;
 
@@ -15,10 +15,11 @@ use crate::roles::proposer::Queued;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// Behind results of so many bytes, reads that would be answered in the same step are told to come back later.
+/// The limit on the bytes of read results in a step. Once it is reached, further reads get `Busy`.
 pub(super) const READ_BYTES: usize = 16 << 20;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
+    /// Answers a request from the reply cache, refuses it, or queues it.
     pub(super) fn serve(
         &mut self,
         now: Mono,
@@ -100,7 +101,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.pump(now, fx);
     }
 
-    /// Whether this request, which is on the desk, would close a session before its client had time to use it.
+    /// Whether this pending request is a registration that would evict an unused session during
+    /// that session's grace period.
     fn crowds_out(&mut self, now: Mono, ballot: Ballot, client: ClientAddr, id: RequestId) -> bool {
         let RequestId::Nonce(nonce) = id else {
             return false;
@@ -122,9 +124,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.flip(Bug::UnusedSessionEvicted, keeps, false)
     }
 
-    /// A read sees everything that was chosen before it came, and is answered once a round that
-    /// began after it came confirms that nobody else led meanwhile (Raft thesis 6.4). What phase 1
-    /// reported counts as chosen before.
+    /// Queues a linearizable read (ReadIndex, Raft thesis 6.4). The read index covers the commit
+    /// index and all slots recovered in phase 1. The read is answered once those slots are applied
+    /// and a quorum has acknowledged a heartbeat round that started after the read arrived.
     fn serve_read(
         &mut self,
         now: Mono,
@@ -177,7 +179,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.serve_reads(fx);
     }
 
-    /// A node answered a confirmation round.
+    /// Counts `node`'s acknowledgement of a heartbeat round, and serves reads once a quorum has
+    /// replied.
     pub(super) fn confirm(&mut self, node: NodeId, round: u64, fx: &mut Effects) {
         let current = self.reads.round;
         let is_stale = round != current;
@@ -202,12 +205,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.reads.confirmed = round;
         self.serve_reads(fx);
         if self.reads.queue.iter().any(|read| read.round > round) {
-            // Reads that came during the round need one that begins now. Those that are confirmed,
-            // and wait until they may be answered, do not.
+            // Reads that arrived during this round need a new round at once. Confirmed reads that
+            // only wait for their read index do not.
             self.heartbeat_at = Mono(0);
         }
     }
 
+    /// Answers, in arrival order, the reads whose round is confirmed and whose read index is
+    /// applied.
     pub(super) fn serve_reads(&mut self, fx: &mut Effects) {
         let below = self.executor.applied_below();
         let mut bytes = 0;
@@ -244,7 +249,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// The command that was applied last ended so: whoever waits for this is told.
+    /// Sends the outcome of the command that was just applied, if its client waits at this replica.
     pub(super) fn answer(&mut self, key: Key, ended: Ending, fx: &mut Effects) {
         if let Ending::Done(place) = ended {
             let below = self.executor.applied_below();
@@ -262,6 +267,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Replies `NotLeader`, with the current leader as a hint if it is known.
     pub(super) fn refuse(&mut self, from: ClientAddr, id: RequestId, fx: &mut Effects) {
         let hint = self
             .elector
@@ -277,7 +283,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 }
 
-/// Tells a client to come back later.
+/// Tells a client to retry later.
 fn busy(from: ClientAddr, to: RequestId, fx: &mut Effects) {
     let outcome = Outcome::Busy;
     fx.replies.push((from, Reply { to, outcome }));

@@ -1,4 +1,4 @@
-//! The snapshots that a replica has, makes durable, and fetches.
+//! The snapshots that a replica retains, saves and downloads.
 
 use std::collections::VecDeque;
 
@@ -10,39 +10,41 @@ use crate::message::Message;
 use crate::probe::Probe;
 use crate::snapshot::{Name, Snapshot};
 
-/// The snapshots that a replica knows.
+/// The replica's snapshots, and the counters that decide when it takes the next.
 #[derive(Clone, Hash, Debug, Default)]
 pub(super) struct Snapshots {
-    /// Those that are durable here and kept for others, oldest first.
+    /// The snapshots that are retained for peers, oldest first.
     pub(super) durable: VecDeque<Held>,
-    /// On its way to the disk.
+    /// The snapshot that has been handed to the disk and is not durable yet.
     pub(super) saving: Option<Held>,
     pub(super) download: Option<Download>,
-    /// One of all slots below this one is to make up for damage.
+    /// A snapshot must reach at least this slot to replace corrupt data.
     pub(super) wanted: Option<Slot>,
-    /// Bytes of the values that were applied since one was due.
+    /// The bytes of the values that were applied since a snapshot was last due.
     pub(super) applied: u64,
 }
 
-/// So many of the newest are kept for others, and values since the oldest that is kept.
+/// The number of newest snapshots that are retained, with the values since the oldest of them.
 const KEPT: u32 = 2;
-/// One that somebody fetches, and the values that he will ask for behind it, stay until there are so many newer
-/// ones since he asked last.
+/// A snapshot that a peer is fetching, and the values after it, are retained until more than this
+/// many snapshots have been taken since the peer's last request.
 const SPARED: u32 = 8;
-/// A download is given up after so many questions in a row without an answer, and no sooner than each peer was
-/// asked twice.
+/// A download has stalled after this many unanswered requests in a row, or two per peer if that is
+/// more.
 const IN_VAIN: usize = 8;
 
+/// A snapshot in memory.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Held {
     pub(super) name: Name,
     pub(super) snapshot: Snapshot,
-    /// It goes when there are more newer ones than this.
+    /// The number of further snapshots that this snapshot survives.
     outlives: u32,
 }
 
 impl Held {
-    /// At most so many bytes of it from one on, which it has. Whoever is given some will ask for more.
+    /// Returns up to `most` bytes from offset `at`, which must be within the snapshot. Extends the
+    /// snapshot's retention, because the peer will ask for more.
     pub(super) fn lend<P: Probe>(&mut self, at: usize, most: usize, probe: &mut P) -> Bytes {
         if probe.flip(Bug::FetchedSnapshotDropped, true, false) {
             self.outlives = SPARED;
@@ -52,21 +54,22 @@ impl Held {
     }
 }
 
-/// A snapshot that comes in parts.
+/// A snapshot that is being fetched in chunks.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Download {
     pub(super) name: Name,
     pub(super) bytes: Vec<u8>,
-    /// Who gave the last of them, in this boot.
+    /// The peer that sent the latest chunk since startup.
     pub(super) by: Option<NodeId>,
-    /// How often more of it was asked for since some came.
+    /// The number of requests since the latest chunk arrived.
     pub(super) asked: usize,
-    /// That was in vain once, and it is asked for again.
+    /// Whether the download has stalled and is being retried a last time.
     pub(super) is_last_chance: bool,
 }
 
 impl Download {
-    /// Whether all of so many peers were asked for more of it again and again, and none came.
+    /// Whether the download has stalled: each of the `peers` peers was asked repeatedly without
+    /// result.
     pub(super) fn is_in_vain(&self, peers: usize) -> bool {
         self.asked >= IN_VAIN.max(2 * peers)
     }
@@ -88,8 +91,8 @@ impl From<Snapshot> for Held {
 }
 
 impl Snapshots {
-    /// What to ask a source for, whoever lacks the slots from this one on. When so many peers were asked in vain
-    /// for more of what was begun, they are asked for whatever helps.
+    /// Returns the next request of a replica whose commit index is `from`: the next chunk of the
+    /// download, or a plain catch-up request if there is no download or it has stalled.
     pub(super) fn question(&mut self, from: Slot, peers: usize) -> Message {
         self.download.take_if(|begun| begun.name.below <= from);
         match &mut self.download {
@@ -104,9 +107,10 @@ impl Snapshots {
         }
     }
 
-    /// Takes in what became durable; says from where on values are still wanted.
+    /// Retains a new snapshot and drops the expired snapshots. Returns the first slot whose value
+    /// must still be kept.
     pub(super) fn keep(&mut self, held: Snapshot) -> Slot {
-        // The same once more: its file was damaged, or one that it stands for.
+        // A snapshot at the same slot is taken again when it replaces a corrupt file.
         let again = self
             .durable
             .iter()
@@ -159,7 +163,7 @@ mod tests {
         assert_eq!(snapshots.question(Slot(2), 2), whatever);
     }
 
-    /// What is kept after a snapshot below each of these slots, each of 10 bytes.
+    /// Adds a 10-byte snapshot at each of these slots, and returns the slots of those retained.
     fn kept(snapshots: &mut Snapshots, below: impl IntoIterator<Item = u64>) -> Vec<u64> {
         for below in below.into_iter().map(Slot) {
             let from = snapshots.keep(Snapshot::new(below, vec![0; 10]));

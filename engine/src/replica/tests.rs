@@ -1,4 +1,4 @@
-//! The contracts that join the roles, each broken by hand.
+//! Unit tests of the replica. Most assertions have a test that violates them on purpose.
 
 use super::desk::{Key, Read};
 use super::lost::Lost;
@@ -52,7 +52,7 @@ fn booted(bug: Option<Bug>, recovered: Recovered) -> (Replica<KeyValue, Full>, E
     (replica, fx)
 }
 
-/// A replica that leads at its ballot and was told of votes in the slots below `recovered_end`.
+/// Returns a leader at `BALLOT` whose phase 1 recovered the slots below `recovered_end`.
 fn leader(bug: Option<Bug>, recovered_end: Slot) -> (Replica<KeyValue, Full>, Effects) {
     let (mut replica, fx) = replica(bug);
     replica.outbox = Outbox::new(BALLOT);
@@ -118,7 +118,7 @@ fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
     let until_the_disk_hangs: Vec<_> = (100..=4_900).step_by(100).collect();
     assert_eq!(answers(None, None), until_the_disk_hangs);
     assert_eq!(answers(Some(Bug::SilentUntilSynced), None), []);
-    // Who cannot vote keeps no leader in office.
+    // A replica that cannot accept must not keep the leader in office.
     let lost = Lost {
         at_most: BALLOT,
         bound: None,
@@ -129,7 +129,8 @@ fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
 
 #[test]
 fn votes_behind_a_missing_slot_are_looked_at_once() {
-    // While all are at one ballot this bug changes nothing, and counts them.
+    // With a single ballot this bug has no effect, and its counter shows how many accepts are
+    // examined.
     let (mut replica, mut fx) = replica(Some(Bug::CommitAppliesStaleBallotEntry));
     let leader = BALLOT.next_for(NodeId(1));
     replica.acceptor.on_prepare(leader, &mut replica.probe);
@@ -398,7 +399,7 @@ fn encoded(operation: Operation<'_>) -> Vec<u8> {
     bytes
 }
 
-/// A read that is confirmed waits for all slots below this one.
+/// Queues a confirmed read with the read index `below`.
 fn read_waits(replica: &mut Replica<KeyValue, Full>, below: Slot) {
     replica.reads.queue.push_back(Read {
         from: ClientAddr(1),

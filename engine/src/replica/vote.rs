@@ -1,4 +1,5 @@
-//! The votes of a replica: cast, kept, and acknowledged once they are durable.
+//! The acceptor's side of phase 2: accepting values, logging them, and acknowledging them once they
+//! are durable.
 
 use super::Replica;
 use super::credible::SPAN_MAX;
@@ -15,7 +16,7 @@ use crate::roles::acceptor::Verdict;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// A hint of what is chosen goes into the log each time that it has grown by so many slots.
+/// The commit index is logged with the next record once it has advanced by this many slots.
 const CHOSEN_HINT_EVERY: u64 = 8;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
@@ -44,7 +45,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// A leader whose ballot is not deposed here has spoken.
+    /// Follows the leader of `ballot`, which must not be below this replica's promise.
     pub(super) fn follow(&mut self, now: Mono, from: NodeId, ballot: Ballot, fx: &mut Effects) {
         if from != self.config.node && ballot.node == from {
             let promised = self.acceptor.promised();
@@ -60,7 +61,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Asks the acceptor for a vote, and answers when the disk allows it.
+    /// Passes an accept to the acceptor. Logs a new accept and acknowledges it once it is durable.
     pub(super) fn consider(
         &mut self,
         now: Mono,
@@ -136,14 +137,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an ignored one.
+    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an accept
+    /// that is ignored.
     fn has_room_for(&self, slot: Slot) -> bool {
         let is_near = slot.since(self.learner.chosen_below()) <= SPAN_MAX;
         is_near && !self.is_behind() && self.has_space_for(slot)
     }
 
-    /// Whether this node durably voted so, as far as it still knows: its vote may have risen since,
-    /// and is forgotten when the slot is chosen.
+    /// Whether the replica's state is consistent with a durable accept of `slot` at `ballot`. The
+    /// accept may since have been superseded, or dropped because the slot is committed.
     fn has_voted(&self, slot: Slot, ballot: Ballot) -> bool {
         let vote = self.acceptor.vote(slot);
         slot < self.learner.chosen_below()
@@ -152,6 +154,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             })
     }
 
+    /// Appends `record` to the log, after a commit index record if that is due.
     pub(super) fn record(&mut self, record: Record, fx: &mut Effects) -> Lsn {
         let chosen = self.learner.chosen_below();
         contract!(
@@ -168,7 +171,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.outbox.append()
     }
 
-    /// Logs that every slot below is chosen, and that what is in the log of each is right.
+    /// Logs the commit index `chosen`. This asserts that the latest record of each earlier slot
+    /// holds the chosen value.
     pub(super) fn log_chosen(&mut self, chosen: Slot, fx: &mut Effects) {
         if self.has_unlogged_values() {
             return;
@@ -180,8 +184,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx.records.push(Record::ChosenBelow { slot, end });
     }
 
-    /// What was open when this node started is chosen by now, and the log says so: else each start of a
-    /// cluster that has nothing to do would cast those votes anew, in a segment of its own.
+    /// Logs the commit index once it covers the accepts that were uncommitted at startup. Otherwise
+    /// an idle cluster would accept those slots again at every restart, each time in a new segment.
     pub(super) fn close_the_log(&mut self, chosen: Slot, fx: &mut Effects) {
         if self.open_below > self.logged_chosen && chosen >= self.open_below && self.lost.is_none()
         {
@@ -189,8 +193,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Votes whose records are durable: answers the proposers, one message for each run of equal
-    /// ballots.
+    /// Acknowledges durable accepts, with a single message for each run of the same proposer and
+    /// ballot.
     pub(super) fn acknowledge(&mut self, now: Mono, acks: &[Ack], fx: &mut Effects) {
         for run in acks.chunk_by(|one, two| (one.to, one.ballot) == (two.to, two.ballot)) {
             let Some(Ack { to, ballot, .. }) = run.first().copied() else {
@@ -228,13 +232,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.advance(now, fx);
     }
 
-    /// Tells a proposer that its slot is decided.
+    /// Tells a proposer that `slot` is already chosen.
     pub(super) fn tell_chosen(&mut self, to: NodeId, slot: Slot, fx: &mut Effects) {
         if to == self.config.node {
             return;
         }
         let value = self.librarian.get(slot).or(self.learner.ahead(slot));
-        // Of what is forgotten it hears how far it is behind.
+        // For a compacted slot the reply has no value, but its commit index shows the peer that it
+        // lags.
         fx.sends.push((
             To::One(to),
             Message::CatchUpReply {

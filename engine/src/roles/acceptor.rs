@@ -1,8 +1,7 @@
-//! The acceptor: promises and votes.
+//! The acceptor: promises and accepts. The API calls an accept (phase 2b) a *vote*.
 //!
-//! It decides; it does not wait. Whether what it decided may be answered is the outbox's business.
-//! Votes below the chosen prefix are forgotten: from there on the librarian answers with what is
-//! chosen.
+//! The acceptor only decides. The outbox delays each reply until the decision is durable. Accepts
+//! below the commit index are dropped, and the chosen log answers for those slots instead.
 
 mod injected;
 
@@ -14,46 +13,47 @@ use crate::ids::{Ballot, Lsn, Slot};
 use crate::probe::Probe;
 use crate::sorted::Sorted;
 
-/// A vote of this acceptor.
+/// A value that this acceptor has accepted in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Cast {
-    /// At which ballot.
+    /// The ballot of the accept.
     pub ballot: Ballot,
-    /// For what.
+    /// The accepted value.
     pub value: Value,
-    /// Its record, `Lsn(0)` when it was recovered.
+    /// The log record of the accept, or `Lsn(0)` if it was recovered at startup.
     pub lsn: Lsn,
 }
 
-/// What the acceptor says of an accept.
+/// The acceptor's decision on an accept message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// A new vote, to be recorded.
+    /// The accept is new, and must be logged.
     New,
-    /// A new vote, once the promise of its ballot, which is raised now, is durable.
+    /// The accept is new, but must wait until the promise of its ballot is durable. The promise has
+    /// been raised in memory.
     PromiseFirst,
-    /// It voted so before, with this record.
+    /// The same value was already accepted at this ballot, in this record.
     Again(Lsn),
     /// A higher ballot was promised.
     Refused,
-    /// The same proposer sent another value at the same ballot: not a message of Paxos, and
-    /// ignored.
+    /// Another value was already accepted at this ballot. No correct proposer sends this, and the
+    /// message is ignored.
     Contradiction,
 }
 
-/// Promises and votes of one node.
+/// The promise and the accepts of a replica.
 #[derive(Clone, Hash, Debug, Default)]
 pub struct Acceptor {
-    /// No vote and no promise below this ballot will be given any more.
+    /// The acceptor rejects prepares and accepts below this ballot.
     promised: Ballot,
-    /// The latest vote in each slot that is not known to be chosen here.
+    /// The latest accept in each slot from the commit index on.
     votes: Sorted<Slot, Cast>,
-    /// Votes in slots below are forgotten.
+    /// The accepts below this slot have been dropped.
     truncated: Slot,
 }
 
 impl Acceptor {
-    /// The acceptor that comes back from the files: its promise covers its votes.
+    /// Restores an acceptor from disk. The promise is raised to the highest ballot in `votes`.
     #[must_use]
     pub fn recover(promised: Ballot, votes: Sorted<Slot, Cast>) -> Self {
         let promised = votes
@@ -67,13 +67,14 @@ impl Acceptor {
         }
     }
 
-    /// The highest ballot that was promised, durable or not.
+    /// The highest promised ballot, which may not be durable yet.
     #[must_use]
     pub const fn promised(&self) -> Ballot {
         self.promised
     }
 
-    /// A prepare asks for a promise. Says whether it is given; an equal one is given again.
+    /// Handles a prepare and returns whether `ballot` is promised. A repeated prepare is promised
+    /// again.
     pub fn on_prepare<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) -> bool {
         let refused = ballot < self.promised;
         if probe.flip(Bug::EqualPrepareRefused, refused, ballot <= self.promised) {
@@ -83,8 +84,7 @@ impl Acceptor {
         true
     }
 
-    /// An accept asks for a vote. `covered` says that a promise of this ballot or a higher one is
-    /// durable.
+    /// Decides on an accept message. `covered` is whether the durable promise is at least `ballot`.
     pub fn on_accept<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -113,7 +113,8 @@ impl Acceptor {
         Verdict::New
     }
 
-    /// Casts the vote that [`on_accept`](Self::on_accept) found to be new; its record is `lsn`.
+    /// Stores an accept that [`on_accept`](Self::on_accept) found to be new. `lsn` is its log
+    /// record.
     pub fn cast<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -151,30 +152,30 @@ impl Acceptor {
         self.votes.insert(slot, Cast { ballot, value, lsn });
     }
 
-    /// The vote in a slot.
+    /// The accept in `slot`.
     #[must_use]
     pub fn vote(&self, slot: Slot) -> Option<&Cast> {
         self.votes.get(slot)
     }
 
-    /// The first slot with a vote.
+    /// The lowest slot with an accept.
     #[must_use]
     pub fn first_vote(&self) -> Option<Slot> {
         self.votes.first().map(|(slot, _)| slot)
     }
 
-    /// Behind the last slot with a vote.
+    /// The slot after the highest accept, or slot 0 if there is no accept.
     #[must_use]
     pub fn end(&self) -> Slot {
         self.votes.last().map_or(Slot(0), |(slot, _)| slot.next())
     }
 
-    /// The votes from a slot on, in slot order.
+    /// The accepts from `slot` on, in slot order.
     pub fn votes_from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &Cast)> {
         self.votes.from(slot)
     }
 
-    /// Everything below is chosen and kept by the librarian.
+    /// Drops the accepts below `slot`. Those slots must be committed.
     pub fn forget_below<P: Probe>(&mut self, slot: Slot, probe: &mut P) {
         contract!(
             probe,

@@ -1,10 +1,10 @@
-//! The elector: who is suspected, who campaigns, and when a leader gives up.
+//! The elector: failure detection, election timeouts and stepping down.
 //!
-//! A follower that hears no leader for a random time first canvasses: it asks whether a campaign
-//! could succeed, and disturbs nobody when it could not (Raft thesis 9.6). A leader that no quorum
-//! answers steps down, so that under partial connectivity another one can win (the quorum-loss,
-//! constrained and chained cases of Omni-Paxos, EuroSys '23). Whoever is best connected wins,
-//! however far it lags: phase 1 brings it up to date.
+//! A follower that hears no leader for a random timeout first runs a pre-vote (a *canvass* in the
+//! API), so that a replica that cannot win does not disrupt the cluster (Raft thesis 9.6). A leader
+//! that no quorum replies to steps down, so that another can win under partial connectivity (the
+//! quorum-loss, constrained and chained cases of Omni-Paxos, EuroSys '23). Any replica that reaches
+//! a quorum can win, however far it lags, because phase 1 brings it up to date.
 
 mod injected;
 
@@ -19,24 +19,24 @@ use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::time::{Mono, Span};
 
-/// The longest backoff: the election timeout's range, doubled so many times.
+/// The most times that the maximum election timeout is doubled after failed campaigns.
 const BACKOFF_MAX: u32 = 3;
 
-/// What this node strives for.
+/// The election state of a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Stand {
-    /// It follows a leader, or waits for one.
+    /// A follower, with or without a known leader.
     Following,
-    /// It asks whether a campaign could succeed.
+    /// A pre-vote is in progress.
     Canvassing {
-        /// The ballot that it would lead.
+        /// The ballot at which the replica would campaign.
         ballot: Ballot,
-        /// Who would promise, itself included.
+        /// The replicas that have granted the pre-vote, including this replica.
         granted: NodeSet,
     },
-    /// Phase 1 is under way.
+    /// A candidate: phase 1 of this ballot is in progress.
     Campaigning(Ballot),
-    /// It leads.
+    /// The leader of this ballot.
     Leading(Ballot),
 }
 
@@ -51,41 +51,41 @@ impl Display for Stand {
     }
 }
 
-/// What the elector wants done when its time has come.
+/// The action that the replica must take when the election timer expires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Urge {
-    /// Ask all peers whether they would promise this ballot.
+    /// Start a pre-vote: ask all peers whether they would promise this ballot.
     Canvass(Ballot),
-    /// Give up leading: no quorum answers.
+    /// Step down, because no quorum replies to this leader.
     StepDown,
 }
 
-/// Suspicion and ambition of one node.
+/// The election state and the election timer of a replica.
 #[derive(Clone, Hash, Debug)]
 pub struct Elector {
     me: NodeId,
     timeout: (Span, Span),
     stand: Stand,
-    /// Whom this node follows, and at which ballot.
+    /// The ballot of the current leader, which may be this replica.
     leader: Option<Ballot>,
-    /// When a leader or candidate was last heard; the boot counts as one, so that a node that
-    /// restarts does not disturb.
+    /// When a leader was last heard or a campaign last made progress. Startup counts too, so that a
+    /// restarted replica does not disrupt a working leader.
     heard_at: Mono,
-    /// When this node last answered a leader's heartbeat, or a candidate.
+    /// When this replica last replied to a leader's heartbeat or promised a candidate.
     spoke_at: Mono,
-    /// When patience ends.
+    /// When the election timer expires. A leader checks its quorum at this time.
     wake_at: Mono,
-    /// When each peer last answered this leader.
+    /// When each peer last replied to this leader, indexed by replica.
     answered_at: Vec<Mono>,
-    /// Campaigns in a row that came to nothing.
+    /// The number of campaigns since a leader was last known.
     failures: u32,
-    /// The last ballot that this node campaigned for in this boot.
+    /// The ballot of this replica's last campaign since startup.
     campaigned: Ballot,
     dice: Dice,
 }
 
 impl Elector {
-    /// A node that has just come back, and follows nobody.
+    /// Creates a follower without a leader. `timeout` is the minimum and maximum election timeout.
     #[must_use]
     pub fn new(me: NodeId, nodes: u8, timeout: (Span, Span), now: Mono, mut dice: Dice) -> Self {
         let wake_at = now + dice.between(timeout.0, timeout.1);
@@ -104,13 +104,13 @@ impl Elector {
         }
     }
 
-    /// What this node strives for.
+    /// The election state.
     #[must_use]
     pub const fn stand(&self) -> Stand {
         self.stand
     }
 
-    /// The ballot that this node leads at, if it does.
+    /// The ballot at which this replica leads, if it is the leader.
     #[must_use]
     pub const fn leads(&self) -> Option<Ballot> {
         match self.stand {
@@ -119,25 +119,26 @@ impl Elector {
         }
     }
 
-    /// The leader that this node follows, to hint clients at.
+    /// The current leader, which may be this replica. Clients get it as a hint.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.leads().or(self.leader).map(|ballot| ballot.node)
     }
 
-    /// The ballot that this node follows, or leads.
+    /// The ballot of the current leader, which may be this replica.
     #[must_use]
     pub const fn followed(&self) -> Option<Ballot> {
         self.leader
     }
 
-    /// When this node wants to be woken.
+    /// When the election timer expires.
     #[must_use]
     pub const fn deadline(&self) -> Mono {
         self.wake_at
     }
 
-    /// A leader of this ballot spoke, and the acceptor has promised nothing higher.
+    /// Follows the leader of `ballot` and restarts the election timer. The acceptor must not have
+    /// promised a higher ballot.
     pub fn on_leader<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         if self.leads() == Some(ballot) {
             return;
@@ -156,9 +157,9 @@ impl Elector {
         self.rest(now, probe);
     }
 
-    /// The leader of this ballot leads no more. Whoever follows just that one has no reason left to
-    /// be patient: its timeout counts as run out, but for the random part that keeps followers from
-    /// campaigning at once.
+    /// Handles the resignation of the leader of `ballot`. A follower of that ballot treats the
+    /// minimum election timeout as elapsed. It still waits for the random part, so that the
+    /// followers do not all campaign at once.
     pub fn on_resign(&mut self, ballot: Ballot, now: Mono) {
         if self.stand != Stand::Following || self.leader != Some(ballot) {
             return;
@@ -171,7 +172,7 @@ impl Elector {
             .min(now + self.dice.between(Span(0), Span(high.0 - low.0)));
     }
 
-    /// A ballot was promised to a candidate: give it time.
+    /// Notes that `ballot` was promised to a peer, and restarts the election timer to give it time.
     pub fn on_promise<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         if ballot.node != self.me {
             contract!(
@@ -188,20 +189,21 @@ impl Elector {
         }
     }
 
-    /// This node tells its leader that it follows.
+    /// Notes that this replica has sent its leader a heartbeat reply.
     pub const fn speak(&mut self, now: Mono) {
         self.spoke_at = now;
     }
 
-    /// Whether it has not done so for half of the least patience. Who does so then, with the next message that
-    /// comes, is missed by no leader whose link carries a message within that patience.
+    /// Whether this replica has not replied to its leader for half of the minimum election timeout.
+    /// Replying to the next message is then early enough for any leader whose link delivers a
+    /// message within that timeout.
     #[must_use]
     pub fn is_silent(&self, now: Mono) -> bool {
         (now - self.spoke_at).0 > self.timeout.0.0 / 2
     }
 
-    /// Whether this node would promise `ballot` to a canvasser: no leader is heard, and nothing as
-    /// high is promised.
+    /// Whether to grant a pre-vote for `ballot`: no leader was heard within the minimum election
+    /// timeout, and `ballot` is above `promised`.
     pub fn grants<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -214,7 +216,7 @@ impl Elector {
         !content && ballot > promised
     }
 
-    /// A peer would promise. Says when that makes a quorum: the campaign may begin.
+    /// Counts a granted pre-vote. Returns `true` for the grant that completes a quorum.
     pub fn on_grant(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool {
         let Stand::Canvassing {
             ballot: mine,
@@ -227,7 +229,7 @@ impl Elector {
         *mine == ballot && granted.insert(from) && lacked && quorum.is_reached(*granted)
     }
 
-    /// The campaign begins.
+    /// Becomes a candidate at `ballot`.
     pub fn campaign<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         contract!(
             probe,
@@ -252,7 +254,8 @@ impl Elector {
         self.rest(now, probe);
     }
 
-    /// Phase 1 goes on: it has as long again. One who only lags lets others try.
+    /// Restarts a candidate's election timer because phase 1 made progress. If the candidate `lags`
+    /// and is only catching up, it does not start to refuse the pre-votes of other replicas.
     pub fn on_progress<P: Probe>(&mut self, now: Mono, lags: bool, probe: &mut P) {
         if matches!(self.stand, Stand::Campaigning(_)) {
             if !lags {
@@ -262,7 +265,7 @@ impl Elector {
         }
     }
 
-    /// Phase 1 is complete.
+    /// Becomes the leader of `ballot` after phase 1.
     pub fn lead<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         contract!(
             probe,
@@ -272,7 +275,7 @@ impl Elector {
              that ballot",
             self.stand
         );
-        // The first answers take as long as the promises did.
+        // The first replies may take as long as the promises did.
         let took = self.campaigns_for(now).unwrap_or_default();
         let longest = Span(self.timeout.1.0 << BACKOFF_MAX);
         self.stand = Stand::Leading(ballot);
@@ -282,7 +285,7 @@ impl Elector {
         self.wake_at = now + Span(self.timeout.1.0 + took.0).min(longest);
     }
 
-    /// This node neither leads nor campaigns any more.
+    /// Turns a leader or candidate into a follower.
     pub fn step_down<P: Probe>(&mut self, now: Mono, probe: &mut P) {
         let strove = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
         contract!(
@@ -297,21 +300,22 @@ impl Elector {
         self.rest(now, probe);
     }
 
-    /// A peer answered this leader.
+    /// Notes that a peer has replied to this leader.
     pub fn on_answer(&mut self, from: NodeId, now: Mono) {
         if let Some(at) = self.answered_at.get_mut(usize::from(from.0)) {
             *at = now;
         }
     }
 
-    /// For how long phase 1 has been under way without progress, if it is.
+    /// The time since phase 1 started or last made progress, if this replica is a candidate.
     #[must_use]
     pub fn campaigns_for(&self, now: Mono) -> Option<Span> {
         matches!(self.stand, Stand::Campaigning(_)).then(|| now - self.heard_at)
     }
 
-    /// The time has come. `next` is the lowest ballot of this node above everything that it has
-    /// seen. Who `waits` for promises goes on with that.
+    /// Runs the election timer if it has expired. `next` is a ballot of this replica above all
+    /// ballots seen. If the replica still `waits` for promises, the timer restarts without a new
+    /// pre-vote.
     pub fn on_deadline<P: Probe>(
         &mut self,
         now: Mono,
@@ -350,21 +354,21 @@ impl Elector {
         Some(Urge::Canvass(next))
     }
 
-    /// Who answered this leader within that time, itself included.
+    /// The replicas that replied to this leader within the last `within`, and the leader itself.
     fn answering(&self, now: Mono, within: Span) -> NodeSet {
         let answers = self.answered_at.iter().zip((0..).map(NodeId));
         let fresh = answers.filter(|(at, node)| *node == self.me || now - **at < within);
         fresh.map(|(_, node)| node).collect()
     }
 
-    /// Somebody leads: what failed before says nothing about the next campaign.
+    /// Resets the election backoff, because a leader exists.
     fn calm_down<P: Probe>(&mut self, probe: &mut P) {
         if !self.bug_backoff_never_resets(probe) {
             self.failures = 0;
         }
     }
 
-    /// Draws the next moment of impatience.
+    /// Restarts the election timer with a random timeout.
     fn rest<P: Probe>(&mut self, now: Mono, probe: &mut P) {
         let (low, high) = self.timeout;
         let doublings = self.failures.min(BACKOFF_MAX);

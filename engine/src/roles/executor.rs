@@ -1,8 +1,8 @@
-//! The executor: applies the chosen prefix to the state machine, and keeps the sessions that make
-//! it exactly once.
+//! The executor: applies chosen commands to the state machine, and keeps the client sessions that
+//! make execution exactly-once.
 //!
-//! Sessions are replicated state: which requests were executed, their replies, and who is evicted,
-//! follow from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
+//! Sessions are replicated state. The executed requests, their replies and the evictions all follow
+//! from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
 
 mod idle;
 mod injected;
@@ -34,18 +34,18 @@ use injected::{
 };
 use kept::{Kept, Last};
 
-/// Requests of a session that may be unacknowledged at once; beyond it the session breaks its
-/// contract and is told that it is gone.
+/// The most unacknowledged replies that a session caches. A further request is not executed, and
+/// gets `SessionGone`.
 const PIPELINE_MAX: usize = 256;
-/// So are these bytes of their results, and one result more.
+/// The same limit in bytes of cached results. The last result may exceed it.
 const RESULTS_MAX: usize = 1 << 24;
 
-/// The sum of digests when one of them is another than before.
+/// Replaces the digest `before` with `after` in a sum of digests.
 const fn exchange(sum: &mut u64, before: u64, after: u64) {
     *sum = sum.wrapping_sub(before).wrapping_add(after);
 }
 
-/// A request for a session: where it came in, and the client's nonce.
+/// Identifies a registration: the replica and connection that received it, and the client's nonce.
 type Asked = (Origin, u64);
 
 /// The fields of a [`Command::Apply`].
@@ -60,19 +60,21 @@ struct SessionRequest<'a> {
 /// One client's session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Session {
-    /// Who asked for it, until it is used.
+    /// The registration that opened the session, until the session's first command.
     asked: Option<Asked>,
-    /// The slot of the last command: the one idle longest is evicted first.
+    /// The slot of the latest command. The session with the lowest is evicted first.
     active: Slot,
-    /// Replies below are acknowledged and forgotten.
+    /// The client has acknowledged the replies below this sequence number, so they have been
+    /// dropped.
     answered_below: Sequence,
-    /// Replies that the client may ask for again. There are few, mostly one.
+    /// The cached replies, which the client may ask for again. Usually there is only a single
+    /// reply.
     replies: Sorted<Sequence, Answer>,
-    /// The bytes of their results.
+    /// The total bytes of the cached results.
     bytes: usize,
 }
 
-/// How a request was answered.
+/// A cached reply.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Answer {
     place: Place,
@@ -87,7 +89,7 @@ impl Answer {
         }
     }
 
-    /// The last command was executed before, with this answer.
+    /// Makes this reply the outcome of the current command, which is a duplicate.
     fn repeat(&self, last: &mut Last) -> Ending {
         last.result.clone_from(&self.result);
         Ending::Done(self.place)
@@ -95,19 +97,19 @@ impl Answer {
 }
 
 impl Session {
-    /// The place and the result of a request that was executed, while they are kept.
+    /// The cached reply of request `sequence`.
     fn reply<P: Probe>(&self, sequence: Sequence, probe: &mut P) -> Option<&Answer> {
         let own = self.replies.get(sequence)?;
         Some(self.bug_cached_reply_of_wrong_seq(own, probe))
     }
 
-    /// Whether this is what the request gave when it was executed.
+    /// Whether the cached reply of request `sequence` has this place and result.
     fn gave(&self, sequence: Sequence, place: Place, result: &Kept) -> bool {
         let kept = self.replies.get(sequence);
         kept.is_some_and(|own| own.place == place && own.result == *result)
     }
 
-    /// Keeps a reply; gives back the one that it replaces.
+    /// Caches a reply, and returns the reply that it replaces.
     fn keep(&mut self, sequence: Sequence, answer: Answer) -> Option<Answer> {
         self.bytes += answer.result.len();
         let old = self.replies.insert(sequence, answer);
@@ -115,7 +117,7 @@ impl Session {
         old
     }
 
-    /// The client has had all replies below.
+    /// Drops the replies below `sequence`, which the client has acknowledged.
     fn forget_below(&mut self, sequence: Sequence) {
         while self
             .replies
@@ -127,7 +129,7 @@ impl Session {
         }
     }
 
-    /// The bytes of all results that are kept, counted anew.
+    /// Recomputes the total bytes of the cached results.
     fn weighs(&self) -> usize {
         let kept = self.replies.iter().map(|(_, answer)| answer.result.len());
         kept.sum()
@@ -141,27 +143,30 @@ impl Session {
     }
 }
 
-/// How a command ended, but for its result: most replicas have nobody to tell it.
+/// The outcome of a command without its result bytes, which only the replica that replies needs.
+/// [`Executor::outcome`] adds them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// This session is open.
+    /// The registration opened this session, or had already opened it.
     Registered(SessionId),
-    /// It was executed at this place, now or before.
+    /// The request was executed at this place, now or earlier.
     Done(Place),
-    /// Its session is closed, has forgotten it, or has no room for it.
+    /// The request was not executed now: its session is closed or full, or its reply was
+    /// acknowledged.
     Gone,
 }
 
-/// The state machine and the sessions, as of a prefix of the log.
+/// The state machine and the client sessions, as of the applied index.
 #[derive(Clone, Hash, Debug)]
 pub struct Executor<M> {
     machine: M,
     sessions: Table<SessionId, Session>,
     idle: Idle,
-    /// Those that were never used: whoever asks again gets the same.
+    /// The sessions without a command yet, by registration. A repeated registration gets the same
+    /// session.
     unused: BTreeMap<Asked, SessionId>,
     sessions_max: usize,
-    /// The sum of the sessions' digests.
+    /// The wrapping sum of the sessions' digests.
     sum: u64,
     applied_below: Slot,
     scratch: Vec<u8>,
@@ -170,7 +175,7 @@ pub struct Executor<M> {
 }
 
 impl<M: StateMachine> Executor<M> {
-    /// An executor of an empty log.
+    /// Creates an executor for an empty log. `salt` matters only to injected bugs.
     #[must_use]
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
         Self {
@@ -187,13 +192,13 @@ impl<M: StateMachine> Executor<M> {
         }
     }
 
-    /// The first slot that is not applied.
+    /// The applied index: the first slot that is not applied.
     #[must_use]
     pub const fn applied_below(&self) -> Slot {
         self.applied_below
     }
 
-    /// Begins to apply a slot.
+    /// Starts to apply `slot`, which must be the applied index.
     pub fn enter<P: Probe>(&mut self, slot: Slot, now: Mono, probe: &mut P) {
         contract!(
             probe,
@@ -206,7 +211,7 @@ impl<M: StateMachine> Executor<M> {
         self.injected.bug_note_time(now);
     }
 
-    /// Applies one command of the slot that was entered last, and says how it ended.
+    /// Applies a command of the slot that was last passed to [`enter`](Self::enter).
     pub fn apply<P: Probe>(&mut self, place: Place, command: Command<'_>, probe: &mut P) -> Ending {
         let entered = self.applied_below;
         contract!(
@@ -238,7 +243,7 @@ impl<M: StateMachine> Executor<M> {
         }
     }
 
-    /// What a client is told of the command that was applied last, which ended so.
+    /// Builds the client's reply to the command that was just applied with the outcome `ended`.
     #[must_use]
     pub fn outcome(&mut self, ended: Ending) -> Outcome {
         match ended {
@@ -251,8 +256,9 @@ impl<M: StateMachine> Executor<M> {
         }
     }
 
-    /// The reply to a request that was executed already, or that never can be any more. `led_from`
-    /// is the first slot of the present leadership.
+    /// Returns the reply to a request that was already executed or acknowledged, or `None` if the
+    /// request has to be proposed. `led_from`, the leader's first new slot, matters only to an
+    /// injected bug.
     pub fn answered<P: Probe>(
         &self,
         session: SessionId,
@@ -287,15 +293,16 @@ impl<M: StateMachine> Executor<M> {
         Some(answer.outcome())
     }
 
-    /// Whether the session is open, as of the applied prefix.
+    /// Whether `session` is open as of the applied index.
     #[must_use]
     pub fn knows(&self, session: SessionId) -> bool {
         self.sessions.contains_key(&session)
     }
 
-    /// If a registration, with so many `ahead` of it, would close a session that nobody has used yet: the
-    /// slot in which that was opened, or the next one if it is still to be opened. Sessions that are `busy`
-    /// have a command under way, and are not idle once it is applied.
+    /// Predicts whether the registration `asked` would evict an unused session, if `ahead` other
+    /// registrations are applied first. Returns the slot in which that session was opened, or the
+    /// applied index if it is yet to be opened. The `busy` sessions have a command pending, so they
+    /// will not be idle by then.
     #[must_use]
     pub fn closes_unused(
         &mut self,
@@ -311,28 +318,29 @@ impl<M: StateMachine> Executor<M> {
         let (sessions, busy) = (&self.sessions, busy());
         let idle = self.idle.order(|id| active(sessions, id));
         let Some(closed) = idle.filter(|id| !busy.contains(id)).nth(before) else {
-            // Those that are still to be opened may be idle for longer than the busy ones by then.
+            // Only busy sessions are left, so a session that is yet to be opened may be evicted
+            // first.
             return (ahead > 0).then_some(self.applied_below);
         };
         let closed = sessions.get(&closed)?;
         closed.asked.map(|_| closed.active)
     }
 
-    /// Answers a read-only operation from the applied prefix.
+    /// Runs a read-only operation on the applied state.
     pub fn read(&mut self, operation: &[u8]) -> Bytes {
         self.scratch.clear();
         self.machine.read(operation, &mut self.scratch);
         Arc::from(self.scratch.as_slice())
     }
 
-    /// A digest of the replicated state: the machine's, and the sessions'.
+    /// A digest of the replicated state: the state machine and the sessions.
     #[must_use]
     pub fn digest(&self) -> u64 {
         self.machine.digest() ^ self.sum
     }
 
-    /// Opens a session, unless one waits for this client already: a reply that was lost costs nobody
-    /// else a session.
+    /// Opens a session, unless the same registration already has an unused session. A retry after a
+    /// lost reply therefore evicts no other session.
     fn register<P: Probe>(&mut self, asked: Asked, place: Place, probe: &mut P) -> SessionId {
         if let Some(waiting) = self.unused.get(&asked) {
             contract!(
@@ -350,14 +358,14 @@ impl<M: StateMachine> Executor<M> {
         id
     }
 
-    /// Opens a session, in the place of the one that is idle longest if there are too many.
+    /// Opens a session. At the limit, first evicts the least recently used session.
     fn open<P: Probe>(&mut self, id: SessionId, asked: Option<Asked>, place: Place, probe: &mut P) {
         if self.sessions.len() >= self.sessions_max {
             let victim = self.idle.longest(|id| active(&self.sessions, id));
             let victim = self.bug_oldest_session_evicted(victim, probe);
             let victim = self.bug_eviction_order_nondeterministic(victim, probe);
             if let Some(victim) = victim {
-                // Of those that are idle for equally long each replica has to choose the same.
+                // Ties are broken by id, so that every replica evicts the same session.
                 let rank = |id| (self.sessions.get(id).map(|session| session.active), *id);
                 contract!(
                     probe,
@@ -415,6 +423,7 @@ impl<M: StateMachine> Executor<M> {
         }
     }
 
+    /// Executes a request in its session, unless it is a duplicate or the session cannot take it.
     fn apply_numbered<P: Probe>(
         &mut self,
         place: Place,
@@ -451,7 +460,7 @@ impl<M: StateMachine> Executor<M> {
                 let kept_from = open.bug_reply_forgotten_one_too_early(answered_below, probe);
                 open.forget_below(kept_from);
             }
-            // Only now is it known how many replies are still waited for.
+            // Check the limits only now, after the acknowledged replies have been dropped.
             if open.replies.len() >= PIPELINE_MAX || open.bytes >= RESULTS_MAX {
                 break 'answered Ending::Gone;
             }
@@ -503,7 +512,7 @@ impl<M: StateMachine> Executor<M> {
     }
 }
 
-/// The slot of the last command of a session, if it is open.
+/// The slot of the session's latest command, if the session is open.
 fn active(sessions: &Table<SessionId, Session>, id: SessionId) -> Option<Slot> {
     sessions.get(&id).map(|session| session.active)
 }

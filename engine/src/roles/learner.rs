@@ -1,7 +1,6 @@
-//! The learner: who voted for what at the leader's ballot, and which slots are chosen.
+//! The learner: counts acknowledgements at the leader's ballot and tracks the chosen slots.
 //!
-//! Slots are chosen in any order; they are released in slot order, because what is applied is a
-//! prefix.
+//! Slots can be chosen in any order, but are released for execution in slot order.
 
 mod injected;
 
@@ -15,27 +14,27 @@ use crate::quorum::Quorum;
 use crate::sorted::Sorted;
 use injected::TallyBugState;
 
-/// Who voted in one slot at the leader's ballot.
+/// The replicas that have acknowledged a slot at the leader's ballot.
 #[derive(Clone, Copy, Hash, Debug, Default)]
 struct Tally {
     voters: NodeSet,
     injected: TallyBugState,
 }
 
-/// Tallies of undecided slots, and the chosen ones that wait for those before them.
+/// The acknowledgements of undecided slots, and the chosen values that are not released yet.
 #[derive(Clone, Hash, Debug)]
 pub struct Learner {
-    /// The ballot that is tallied.
+    /// The ballot whose acknowledgements are counted.
     ballot: Ballot,
     tallies: Sorted<Slot, Tally>,
-    /// Chosen, but a slot before is not.
+    /// The chosen values that are not released yet, usually because an earlier slot is undecided.
     ahead: Sorted<Slot, Value>,
-    /// Every slot below is chosen and released.
+    /// The commit index: every earlier slot is chosen and released.
     chosen_below: Slot,
 }
 
 impl Learner {
-    /// A learner that knows all slots below to be chosen.
+    /// Creates a learner with the commit index `chosen_below`.
     #[must_use]
     pub const fn new(chosen_below: Slot) -> Self {
         Self {
@@ -46,13 +45,13 @@ impl Learner {
         }
     }
 
-    /// The first slot that is not known to be chosen together with all before it.
+    /// The commit index: every earlier slot is chosen and released.
     #[must_use]
     pub const fn chosen_below(&self) -> Slot {
         self.chosen_below
     }
 
-    /// Every slot below is chosen and released, as the files say.
+    /// Raises the commit index to a value that was recovered from disk.
     pub fn resume<P: Probe>(&mut self, chosen_below: Slot, probe: &mut P) {
         contract!(
             probe,
@@ -64,7 +63,7 @@ impl Learner {
         self.chosen_below = chosen_below;
     }
 
-    /// Every slot below is in a snapshot.
+    /// Raises the commit index to `below`, the end of an installed snapshot.
     pub fn skip_to<P: Probe>(&mut self, below: Slot, probe: &mut P) {
         self.tallies.remove_below(below);
         let stale = self.ahead.first().is_some_and(|(slot, _)| slot < below);
@@ -74,13 +73,13 @@ impl Learner {
         self.resume(below, probe);
     }
 
-    /// Whether a slot is known to be chosen.
+    /// Whether `slot` is known to be chosen.
     #[must_use]
     pub fn is_chosen(&self, slot: Slot) -> bool {
         slot < self.chosen_below || self.ahead.get(slot).is_some()
     }
 
-    /// Behind the last slot that is known to be chosen.
+    /// The slot after the highest slot that is known to be chosen.
     #[must_use]
     pub fn chosen_end(&self) -> Slot {
         self.ahead
@@ -88,7 +87,7 @@ impl Learner {
             .map_or(self.chosen_below, |(slot, _)| slot.next())
     }
 
-    /// The value of a chosen slot that is not released yet.
+    /// The value of `slot`, if it is chosen but not released yet.
     #[must_use]
     pub fn ahead(&self, slot: Slot) -> Option<&Value> {
         self.ahead.get(slot)
@@ -99,7 +98,7 @@ impl Learner {
         self.ahead.from(Slot(0))
     }
 
-    /// Starts to tally another ballot; what was counted before counts no more.
+    /// Starts to count acknowledgements at `ballot`, and discards those of earlier ballots.
     pub fn lead<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) {
         contract!(
             probe,
@@ -115,7 +114,7 @@ impl Learner {
         }
     }
 
-    /// A durable vote of `voter`. Says whether the slot is chosen by it.
+    /// Counts a durable accept of `voter`. Returns whether the undecided `slot` now has a quorum.
     pub fn on_vote<P: Probe>(
         &mut self,
         voter: NodeId,
@@ -153,7 +152,7 @@ impl Learner {
         chosen
     }
 
-    /// Who has voted in a slot at the tallied ballot.
+    /// The replicas that have acknowledged `slot` at the current ballot.
     #[must_use]
     pub fn voters(&self, slot: Slot) -> NodeSet {
         self.tallies
@@ -161,13 +160,13 @@ impl Learner {
             .map_or(NodeSet::default(), |tally| tally.voters)
     }
 
-    /// In how many slots votes are counted.
+    /// The number of slots with acknowledgements that are being counted.
     #[must_use]
     pub fn tallied(&self) -> usize {
         self.tallies.len()
     }
 
-    /// A slot is chosen that was not.
+    /// Marks `slot` as chosen with `value`. The slot must not be marked already.
     pub fn choose<P: Probe>(&mut self, slot: Slot, value: Value, probe: &mut P) {
         contract!(
             probe,
@@ -183,7 +182,7 @@ impl Learner {
         self.ahead.insert(slot, value);
     }
 
-    /// The next slot of the prefix, if it is chosen.
+    /// If the slot at the commit index is chosen, returns it and advances the commit index.
     pub fn release<P: Probe>(&mut self, probe: &mut P) -> Option<(Slot, Value)> {
         let (slot, _) = self.ahead.first()?;
         contract!(

@@ -1,10 +1,10 @@
-//! The librarian: keeps the chosen prefix, lends it to those who lag, and fetches what this node
-//! lacks.
+//! The chosen log: stores committed values for lagging peers, and tracks this replica's own
+//! catch-up.
 //!
-//! One request is under way at a time. It goes to another peer each time that it is not answered in
-//! time, so a dead or deaf source holds nobody up. Each repetition is answered in full, so how long that time is
-//! outlasts the request: it grows while answers are late, until one comes at the first asking and says how long they
-//! take (Karn and Partridge, SIGCOMM '87).
+//! At most a single catch-up request is in flight. After a timeout it goes to the next peer, so an
+//! unresponsive source does not block progress. Every retry is answered in full, so the timeout
+//! persists across requests. It grows while replies are late, until a request that was not retried
+//! gives a new round-trip time (Karn and Partridge, SIGCOMM '87).
 
 use crate::bugs::Bug;
 use crate::command::Value;
@@ -14,42 +14,44 @@ use crate::probe::Probe;
 use crate::slots::Slots;
 use crate::time::{Mono, Span};
 
-/// A request for chosen values that is under way.
+/// A catch-up request in flight.
 #[derive(Clone, Copy, Hash, Debug)]
 struct Fetch {
     source: NodeId,
-    /// The first slot that it was asked for.
+    /// The first requested slot.
     from: Slot,
     asked_at: Mono,
     again_at: Mono,
-    /// How often nobody answered in time since somebody did.
+    /// The number of consecutive timeouts.
     failures: u32,
 }
 
-/// What the prefix lacks. What was heard before it was whole is forgotten: who told of it may lag by now.
+/// The gap between the local log and a peer's commit index. It is discarded once it is closed,
+/// because the peer that reported it may be lagging by the time of the next gap.
 #[derive(Clone, Copy, Hash, Debug)]
 struct Missing {
-    /// Somebody knows all slots below to be chosen.
+    /// The highest commit index that a peer has reported.
     below: Slot,
-    /// Who was first to say so, or has answered since and has more.
+    /// The peer to ask next: the first to report the gap, or the last to reply and have more.
     teller: NodeId,
     fetch: Option<Fetch>,
 }
 
-/// The chosen prefix, and what is known to be missing from it.
+/// The committed values, and the state of catch-up.
 #[derive(Clone, Hash, Debug)]
 pub struct Librarian {
-    /// Every chosen value from the start of the log.
+    /// The committed values that are not compacted yet.
     chosen: Slots<Value>,
     missing: Option<Missing>,
-    /// How long an answer is waited for at present, and at least and at most.
+    /// The current timeout of a catch-up request.
     patience: Span,
+    /// The minimum and maximum of `patience`.
     bounds: (Span, Span),
 }
 
 impl Librarian {
-    /// An empty library. An answer is waited for `least` at first, and at most for 8 times that, or for as long as
-    /// the `slowest` may take.
+    /// Creates an empty log. The catch-up timeout starts at `least`, and grows to at most 8 times
+    /// that or `slowest`, whichever is longer.
     #[must_use]
     pub fn new(least: Span, slowest: Span) -> Self {
         Self {
@@ -60,18 +62,18 @@ impl Librarian {
         }
     }
 
-    /// The first slot that is held: those below are forgotten.
+    /// The first stored slot. Earlier slots have been compacted.
     #[must_use]
     pub const fn first(&self) -> Slot {
         self.chosen.first()
     }
 
-    /// Forgets values below a slot.
+    /// Drops the values below `slot`.
     pub fn forget_below(&mut self, slot: Slot) {
         self.chosen.forget_below(slot);
     }
 
-    /// Forgets all: what is held begins at this slot.
+    /// Drops all values and the request in flight. The log continues at `slot`.
     pub fn restart(&mut self, slot: Slot) {
         self.chosen = Slots::starting_at(slot);
         if let Some(missing) = &mut self.missing {
@@ -80,7 +82,7 @@ impl Librarian {
         self.settle();
     }
 
-    /// Forgets what is missing once nothing is.
+    /// Ends catch-up if the log has reached the highest reported commit index.
     fn settle(&mut self) {
         let end = self.end();
         self.missing.take_if(|missing| missing.below <= end);
@@ -90,13 +92,14 @@ impl Librarian {
         self.missing.and_then(|missing| missing.fetch)
     }
 
-    /// Who is asked at present.
+    /// The peer that has the request in flight.
     #[must_use]
     pub fn source(&self) -> Option<NodeId> {
         self.fetch().map(|fetch| fetch.source)
     }
 
-    /// What was asked for has come. Unless it was asked for again, that says how long answers take.
+    /// Adapts the timeout to the round-trip time of the request just answered, unless it was a
+    /// retry.
     pub fn measure(&mut self, now: Mono) {
         if let Some(once) = self.fetch().filter(|fetch| fetch.failures == 0) {
             self.wait_twice(now - once.asked_at);
@@ -108,7 +111,7 @@ impl Librarian {
         self.patience = span.twice().clamp(least, most);
     }
 
-    /// Goes on asking this source, which has just answered.
+    /// Notes that `source` has sent a snapshot chunk, and that the next request goes to it now.
     pub fn stay(&mut self, source: NodeId, now: Mono) {
         self.measure(now);
         let from = self.end();
@@ -124,7 +127,7 @@ impl Librarian {
         }
     }
 
-    /// Who is asked lacks it: the next one may be asked at once.
+    /// Lets the next peer be asked at once, because the current source lacks the data.
     pub const fn pass_on(&mut self, now: Mono) {
         if let Some(Missing {
             fetch: Some(fetch), ..
@@ -135,26 +138,26 @@ impl Librarian {
         }
     }
 
-    /// Whether this source is asked for values from this slot on.
+    /// Whether the request in flight went to `source` and starts at slot `from`.
     #[must_use]
     pub fn awaits(&self, source: NodeId, from: Slot) -> bool {
         let asked = self.fetch().map(|fetch| (fetch.source, fetch.from));
         asked == Some((source, from))
     }
 
-    /// The first slot that is not held.
+    /// The slot after the last stored value.
     #[must_use]
     pub const fn end(&self) -> Slot {
         self.chosen.end()
     }
 
-    /// The chosen value of a slot below the end.
+    /// The value of `slot`, if it is committed and not compacted.
     #[must_use]
     pub fn get(&self, slot: Slot) -> Option<&Value> {
         self.chosen.get(slot)
     }
 
-    /// Takes the next chosen value in.
+    /// Appends the value of `slot`, which must be the [end](Self::end) of the log.
     pub fn push<P: Probe>(&mut self, slot: Slot, value: Value, probe: &mut P) {
         contract!(
             probe,
@@ -167,14 +170,14 @@ impl Librarian {
         self.settle();
     }
 
-    /// The highest slot that anybody is known to hold, exclusive.
+    /// The highest commit index known, whether of this replica or reported by a peer.
     #[must_use]
     pub fn target(&self) -> Slot {
         self.missing.map_or(self.end(), |missing| missing.below)
     }
 
-    /// Chosen values from a slot on: as many as fit in so many bytes, and at least one if there is
-    /// any.
+    /// Returns the values from slot `from` on that fit in `bytes`. The first value is always
+    /// included.
     #[must_use]
     pub fn page(&self, from: Slot, bytes: u32) -> Vec<Value> {
         let mut left = u64::from(bytes);
@@ -190,7 +193,7 @@ impl Librarian {
         page
     }
 
-    /// A peer knows all slots below to be chosen.
+    /// Notes that a peer has reported the commit index `below`.
     pub fn hear_of(&mut self, below: Slot, teller: NodeId) {
         if below > self.target() {
             let missing = self.missing.get_or_insert(Missing {
@@ -202,7 +205,8 @@ impl Librarian {
         }
     }
 
-    /// Whom to ask for values now, if anything is missing and no request is under way.
+    /// Returns the peer to send a catch-up request to now, and starts the request's timer. Returns
+    /// `None` if no slot is missing or the request in flight has not timed out.
     pub fn ask(
         &mut self,
         now: Mono,
@@ -221,7 +225,7 @@ impl Librarian {
             None => missing.teller,
         };
         let failures = missing.fetch.map_or(0, |fetch| fetch.failures + 1);
-        // Once may be a loss.
+        // A single timeout may be a lost message, so back off only after every second timeout.
         let twice = failures > 0 && failures % 2 == 0;
         if probe.flip(Bug::QuestionsPileUp, twice, false) {
             self.wait_twice(self.patience);
@@ -237,7 +241,7 @@ impl Librarian {
         Some(source)
     }
 
-    /// An answer came: the next request may go at once, to the same source if that has more.
+    /// Completes the request in flight. The next request goes to `source` if that peer `has_more`.
     pub const fn answered(&mut self, source: NodeId, has_more: bool) {
         if let Some(missing) = &mut self.missing {
             missing.fetch = None;
@@ -247,7 +251,7 @@ impl Librarian {
         }
     }
 
-    /// When to ask again.
+    /// When the request in flight times out.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
         self.fetch().map(|fetch| fetch.again_at)

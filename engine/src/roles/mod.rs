@@ -1,4 +1,5 @@
-//! The roles of Multi-Paxos. No role imports another; the [`replica`](crate::replica) joins them.
+//! The roles of Multi-Paxos. No role imports another; the [`replica`](crate::replica) composes
+//! them.
 
 pub mod acceptor;
 pub mod elector;

@@ -1,5 +1,5 @@
-//! The proposer: phase 1 that recovers every value that could be chosen, and phase 2 pipelined over
-//! a window of slots, with a queue of commands before it.
+//! The proposer. Phase 1 recovers every value that might have been chosen. Phase 2 batches queued
+//! commands and pipelines them over a window of slots.
 
 mod injected;
 mod phase;
@@ -19,32 +19,34 @@ use crate::time::{Mono, Span, earlier};
 use injected::ProposerBugState;
 pub use phase::{Lead, Page, Phase, Progress, Proposal, Queued, REACH_MAX, Recovery};
 
-/// What is sent again waits for so many times the longest patience that is configured, at most.
+/// The longest retransmission timeout, as a multiple of the longest configured timeout.
 const RESEND_MAX: u64 = 7;
 
-/// Proposals of one node.
+/// The proposer's phase, command queue and limits.
 #[derive(Clone, Hash, Debug)]
 pub struct Proposer {
-    /// This node, in this boot.
+    /// This replica and its current incarnation.
     me: (NodeId, Incarnation),
     window: usize,
+    /// The limits of a batch, in commands and in bytes.
     batch: (usize, usize),
     delay: Span,
     queue_max: usize,
+    /// The shortest retransmission timeout.
     resend: Span,
-    /// What stays without an answer is sent again after so long at the latest.
+    /// The longest retransmission timeout.
     resend_max: Span,
-    /// A promise waits for a page of catch-up no longer than a candidate's least patience.
+    /// The longest that a promise page waits for a catch-up reply: the minimum election timeout.
     wait_max: Span,
     phase: Phase,
     queue: VecDeque<Queued>,
-    /// Empty between batches.
+    /// Scratch buffer, empty between batches.
     builder: BatchBuilder,
     injected: ProposerBugState,
 }
 
 impl Proposer {
-    /// A proposer that is idle.
+    /// Creates an idle proposer.
     #[must_use]
     pub fn new(config: &Config, incarnation: Incarnation) -> Self {
         Self {
@@ -63,13 +65,13 @@ impl Proposer {
         }
     }
 
-    /// What the proposer is at.
+    /// The current phase.
     #[must_use]
     pub const fn phase(&self) -> &Phase {
         &self.phase
     }
 
-    /// Stops proposing. The commands that were never proposed come back; those on their way may
+    /// Stops proposing, and returns the commands that were never proposed. Proposals in flight may
     /// still be chosen.
     pub fn resign<P: Probe>(&mut self, probe: &mut P) -> Vec<Queued> {
         self.bug_window_slot_leak(probe);
@@ -79,12 +81,12 @@ impl Proposer {
         unproposed
     }
 
-    /// How many values may be on their way.
+    /// The most proposals that may be in flight.
     const fn places(&self) -> usize {
         self.bug_window_is_smaller(self.window)
     }
 
-    /// When something is to be sent, if nothing happens before.
+    /// When the next retransmission, page request or batch is due.
     #[must_use]
     #[inline]
     pub fn deadline(&self) -> Option<Mono> {

@@ -1,10 +1,10 @@
-//! Planted bugs that runs find hardly ever, or never, do what their cards say.
+//! Tests that injected bugs which simulations rarely or never trigger behave as described.
 
 use super::*;
 use crate::codec::command::BatchBuilder;
 use crate::ids::{Incarnation, Origin, Sequence, SessionId};
 
-/// Of the round of `BALLOT`, and above it.
+/// A higher ballot in the same round as `BALLOT`.
 const RIVAL: Ballot = Ballot {
     round: 1,
     node: NodeId(2),
@@ -124,7 +124,7 @@ fn a_session_that_another_client_asked_for_elsewhere_is_not_given_away() {
 
 #[test]
 fn a_session_is_not_closed_before_its_client_could_use_it() {
-    // Another client, or the same, asks again so many milliseconds later.
+    // Client 2 registers, and `later` milliseconds afterwards `client` does.
     let refused = |bug, is_used, client, later: u64| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
         replica.executor = Executor::new(KeyValue::default(), 1, 0);

@@ -1,4 +1,4 @@
-//! The lemmas that join the roles, each broken by hand.
+//! Tests that violate each invariant between the roles on purpose.
 
 use super::*;
 use crate::ids::{Sequence, SessionId};
@@ -6,7 +6,7 @@ use crate::roles::proposer::{Queued, REACH_MAX};
 
 const CHOSEN: Slot = Slot(0);
 
-/// Breaks something of a leader in good order, and looks.
+/// Applies `act` to a consistent leader, and checks the invariants before and after.
 fn broken(act: impl FnOnce(&mut Replica<KeyValue, Full>)) {
     let (mut replica, _) = leader(None, Slot(0));
     replica.outbox = Outbox::new(BALLOT);
@@ -18,13 +18,13 @@ fn broken(act: impl FnOnce(&mut Replica<KeyValue, Full>)) {
     replica.wakes_in_time(NOW);
 }
 
-/// Leads no more, in the elector's view and the proposer's.
+/// Makes both the elector and the proposer step down.
 fn give_up(replica: &mut Replica<KeyValue, Full>) {
     replica.elector.step_down(NOW, &mut replica.probe);
     replica.proposer.resign(&mut replica.probe);
 }
 
-/// A registration that waits to be proposed.
+/// Returns a registration for the proposer's queue.
 const fn command() -> Queued {
     Queued {
         from: ClientAddr(1),

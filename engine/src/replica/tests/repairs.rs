@@ -1,13 +1,13 @@
-//! Damaged logs that say what they have lost.
+//! Repairs of corrupt logs whose lost records are known to be in committed slots.
 
 use super::*;
 
-/// The value of a slot.
+/// Returns a value that is unique to `slot`.
 fn value(slot: u64) -> Value {
     Value::with_operation(&slot.to_le_bytes())
 }
 
-/// What is left of a log in which slots 0 to 5 were voted for, and 0 to 4 chosen, when this slot's vote is lost.
+/// Returns a log with slots 0 to 5 accepted and 0 to 4 committed, minus the accept of slot `lost`.
 fn without(lost: u64) -> Recovered {
     let vote = |slot| Record::Vote {
         slot: Slot(slot),
@@ -28,7 +28,7 @@ fn without(lost: u64) -> Recovered {
     }
 }
 
-/// Two of three replicas, whose disks are fast. The third is away.
+/// Two of three replicas, with disks that complete at once. The third replica is down.
 struct Pair {
     replicas: Vec<Replica<KeyValue, Full>>,
     effects: Vec<Effects>,
@@ -53,7 +53,7 @@ impl Pair {
         }
     }
 
-    /// Lets both go on for so long, in seconds.
+    /// Runs both replicas for `seconds`.
     fn go_on(&mut self, seconds: u64) {
         for _ in 0..100 * seconds {
             self.settle();
@@ -64,7 +64,7 @@ impl Pair {
         }
     }
 
-    /// Lets the disks do what they are asked for, and the messages arrive, until there is nothing more.
+    /// Completes disk operations and delivers messages until none are left.
     fn settle(&mut self) {
         let now = self.now;
         let wants_more = |fx: &Effects| {
@@ -103,7 +103,7 @@ fn a_majority_of_damaged_nodes_repair_each_other() {
     pair.go_on(10);
     for replica in &pair.replicas {
         assert!(!replica.has_lost_votes());
-        // It was open, and whoever leads next finds it.
+        // Slot 5 was uncommitted, so the next leader must recover it.
         assert_eq!(replica.librarian.get(Slot(5)), Some(&value(5)));
     }
 }

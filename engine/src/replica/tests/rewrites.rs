@@ -1,9 +1,10 @@
-//! What is open is written once more when much of the log is overruled.
+//! Tests of log cleaning, which rewrites the uncommitted slots when many accepts are superseded.
 
 use super::*;
 use crate::effects::Rewritten;
 
-/// Votes in slots 1 and 2 at the next ballot of another node, durably. What was written before is taken away.
+/// Durably accepts slots 1 and 2 at a peer's next ballot, and clears the records of those accepts
+/// from `fx`.
 fn votes_anew(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects) -> Ballot {
     let ballot = replica.acceptor.promised().next_for(NodeId(1));
     replica.acceptor.on_prepare(ballot, &mut replica.probe);
@@ -48,7 +49,7 @@ fn eight_segments_of_overruled_votes_make_way_for_a_snapshot() {
     assert!(fx.snapshot.is_some() && fx.rewritten.is_none());
 }
 
-/// What is rewritten by a replica that has voted in slots 1 and 2, and learned another value for the latter.
+/// Returns the rewrite of a replica that accepted slots 1 and 2, then learned another value for 2.
 fn rewritten_with_an_overruled_vote() -> (Ballot, Vec<Record>) {
     let (mut replica, mut fx) = replica(None);
     let ballot = votes_anew(&mut replica, &mut fx);
@@ -83,7 +84,7 @@ fn what_was_rewritten_is_all_that_a_promise_needs() {
 #[test]
 fn behind_a_rewrite_that_was_cut_short_the_chosen_value_is_recorded_again() {
     let (ballot, mut records) = rewritten_with_an_overruled_vote();
-    // What was learned is there from before, and behind it are the votes alone.
+    // The log holds the earlier `Learned` record, followed by only the accepts of the rewrite.
     records.rotate_right(1);
     let learned = records[0].clone();
     let (mut replica, mut fx) = booted_from(ballot, records);

@@ -1,4 +1,4 @@
-//! When snapshots are taken, how they are written down, and how they come from a peer.
+//! Tests of taking, serialising and fetching snapshots.
 
 use super::*;
 
@@ -95,7 +95,7 @@ fn a_leader_that_takes_no_snapshots_breaks_a_contract() {
     replica.advance(NOW, &mut fx);
 }
 
-/// A replica whose own snapshot is being written, and the same snapshot.
+/// Returns a replica that is saving its own snapshot, and that snapshot.
 fn saving() -> (Replica<KeyValue, Full>, Effects, Snapshot) {
     let (mut replica, mut fx) = replica(None);
     let snapshot = replica.executor.save(&mut replica.probe);
@@ -167,7 +167,7 @@ fn a_part_that_comes_twice_is_asked_on_from_once() {
             .pop()
             .map(|(_, sent)| (0..=100).find(|at| ask(*at) == sent))
     };
-    // Whoever is asked may have changed since: the part is as good.
+    // A chunk is used whichever peer sends it, since the source may have changed.
     assert_eq!(asked(2, 0), Some(Some(10)));
     assert_eq!(asked(2, 0), None, "a copy");
     assert_eq!(asked(1, 10), Some(Some(20)));
@@ -194,7 +194,8 @@ fn a_download_outlives_a_time_in_which_nobody_answers() {
         }
     };
     assert_eq!(asked_for(&mut replica, 9, 0), (9, 10));
-    // Somebody answers again, and has a newer one: that is begun only when nobody has the rest of the other.
+    // A peer responds again and offers a newer snapshot. The replica switches only after a last
+    // retry.
     for next in [(9, 10), (12, 10)] {
         while replica.snapshots.question(Slot(0), 2) != (Message::CatchUp { from: Slot(0) }) {}
         assert_eq!(asked_for(&mut replica, 12, 0), next);

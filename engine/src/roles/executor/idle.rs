@@ -1,33 +1,33 @@
-//! Which session is idle longest, without a look at all of them.
+//! Finds the least recently used session without scanning all sessions.
 
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 
 use crate::ids::{SessionId, Slot};
 
-/// So many entries out of date are no reason to look for them.
+/// The number of stale entries that are always tolerated.
 const SLACK: usize = 64;
 
-/// Commands of sessions in the order of their slots. Of each session the last one counts: those before are
-/// out of date, and go when they come to the front, or are more than half.
+/// The uses of sessions in slot order. Only a session's latest entry is valid. Stale entries are
+/// dropped when they reach the front, or when they make up more than half of the queue.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Idle(VecDeque<(Slot, SessionId)>);
 
-/// It follows from the sessions.
+/// Excluded from the hash, because the order can be derived from the sessions.
 impl Hash for Idle {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 impl Idle {
-    /// Sessions that come from a snapshot, with the slots of their last commands.
+    /// Builds the queue from the sessions of a snapshot, each with the slot of its latest command.
     pub(super) fn of(sessions: impl Iterator<Item = (Slot, SessionId)>) -> Self {
         let mut all: Vec<_> = sessions.collect();
         all.sort_unstable();
         Self(all.into())
     }
 
-    /// A session had a command in this slot, and nobody had one in a later slot. `active` gives the slot of the
-    /// last command of each of so many open sessions.
+    /// Records a use of session `id` in `slot`, which must be the latest slot. `open` is the number
+    /// of open sessions, and `active` returns the slot of an open session's latest command.
     pub(super) fn touch(
         &mut self,
         slot: Slot,
@@ -46,7 +46,7 @@ impl Idle {
         self.0.len()
     }
 
-    /// The sessions, beginning with the one idle longest; those of one slot in any order.
+    /// The sessions, least recently used first. Sessions of the same slot come in any order.
     pub(super) fn order(
         &mut self,
         active: impl Fn(SessionId) -> Option<Slot>,
@@ -59,7 +59,7 @@ impl Idle {
         all.map(|(_, id)| *id)
     }
 
-    /// The session whose last command is in the lowest slot; of several the first by its id.
+    /// The least recently used session. Of several in the same slot, this is the lowest id.
     pub(super) fn longest(
         &mut self,
         active: impl Fn(SessionId) -> Option<Slot>,

@@ -1,17 +1,18 @@
-//! What a command gave, as sessions keep it.
+//! Compact storage for the results that sessions cache.
 
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
 use synod_port::files::Bytes;
 
-/// So many bytes, with their number, are one word.
+/// The longest inline result, in bytes. With its length it fills a 64-bit word.
 const SHORT: usize = 7;
 
-/// A result. Most say no more than "done": those are not allocated, and their copies are not counted.
+/// The result of a command. Most results are short, and are stored inline to avoid an allocation
+/// and reference counting.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) enum Kept {
-    /// The bytes, zeros behind them, and last how many they are.
+    /// The bytes, padded with zeros. The last byte is the length.
     Short([u8; SHORT + 1]),
     Long(Bytes),
 }
@@ -27,7 +28,7 @@ impl Kept {
         Self::Short((word | (result.len() as u64) << (8 * SHORT)).to_le_bytes())
     }
 
-    /// Its bytes, for a reply.
+    /// Returns the result as shared bytes for a reply.
     pub(super) fn bytes(&self) -> Bytes {
         match self {
             Self::Short(_) => Bytes::from(&**self),
@@ -54,17 +55,17 @@ impl Deref for Kept {
     }
 }
 
-/// The result of the last command.
+/// The result of the command that was applied last.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Last {
     pub(super) result: Kept,
-    /// The last short one that a client was told, with its bytes.
+    /// The last short result that was sent to a client, and its allocated copy.
     told: (Kept, Bytes),
 }
 
 impl Last {
-    /// Another command gave this. A long result that equals the one before shares its bytes: many may read one
-    /// large value, and each session keeps what it read.
+    /// Stores the result of a new command. A long result that equals the previous result shares its
+    /// bytes, because many sessions may read and cache the same large value.
     #[inline]
     pub(super) fn keep(&mut self, result: &[u8]) -> Kept {
         if result.len() <= SHORT || *self.result != *result {
@@ -73,7 +74,8 @@ impl Last {
         self.result.clone()
     }
 
-    /// Its bytes, for a reply: most are equal to those of the one before, and share them.
+    /// Returns the result as shared bytes for a reply. Consecutive equal results share an
+    /// allocation.
     pub(super) fn tell(&mut self) -> Bytes {
         if let Kept::Long(bytes) = &self.result {
             return bytes.clone();
@@ -85,7 +87,7 @@ impl Last {
     }
 }
 
-/// It is no part of what a replica knows.
+/// Excluded from the hash, because this is only a cache.
 impl Hash for Last {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }

@@ -1,11 +1,16 @@
-//! The executor's state as bytes: what a snapshot holds. The sessions are written at once, and the state
-//! machine, which may be large, piece by piece while the executor goes on.
+//! The snapshot format: the executor's state as bytes.
 //!
-//! The first slot that is not applied (u64); how many sessions (u32); for each, in order of its id: the
-//! id, the slot of its last command, the sequence below which all is answered (u64 each), whether it was
-//! never used (u8) and then who asked for it (node u8, incarnation, client, nonce u64), how many replies
-//! are kept (u32) and for each its sequence, slot (u64), index (u16) and result (length u32, bytes). The
-//! rest is the state machine's.
+//! The sessions are serialised at once. The state machine may be large, so a copy of it is
+//! serialised piece by piece while the executor continues.
+//!
+//! - The applied index (u64) and the number of sessions (u32).
+//! - For each session, in order of id: the id, the slot of its latest command, and the sequence
+//!   number below which replies are acknowledged (u64 each); whether it is unused (u8); if so, its
+//!   registration (replica u8; incarnation, client and nonce u64 each); and the number of cached
+//!   replies (u32).
+//! - After each session, for each of its replies: the sequence number and slot (u64 each), the
+//!   index in the batch (u16), and the result (length u32, then the bytes).
+//! - The state machine's bytes, up to the end.
 
 use std::collections::BTreeMap;
 
@@ -25,26 +30,27 @@ use crate::snapshot::Snapshot;
 use crate::sorted::Sorted;
 use crate::state_machine::StateMachine;
 
-/// The fewest bytes of a session.
+/// The minimum size of a serialised session, in bytes.
 const SESSION_LEAST: usize = 3 * 8 + 1 + 4;
-/// The fewest bytes of a reply.
+/// The minimum size of a serialised reply, in bytes.
 const ANSWER_LEAST: usize = 2 * 8 + 2 + 4;
 
-/// The state as it was, which is being written down.
+/// A point-in-time copy of the executor's state that is being serialised.
 #[derive(Clone, Hash, Debug)]
 pub struct Frozen<M> {
-    /// What is written so far.
+    /// The bytes that have been serialised so far.
     snapshot: Snapshot,
     pub(super) machine: M,
-    /// The next piece of it.
+    /// The index of the next piece of `machine` to serialise.
     piece: u64,
     applied_below: Slot,
-    /// The sum of the sessions' digests.
+    /// The wrapping sum of the sessions' digests.
     sum: u64,
 }
 
 impl<M: StateMachine> Frozen<M> {
-    /// Writes down so many bytes more, or a little more than that, and says whether that was all.
+    /// Serialises whole pieces until at least `bytes` more bytes are written or the state ends.
+    /// Returns whether the snapshot is complete.
     pub fn write(&mut self, bytes: usize) -> bool {
         let (machine, piece) = (&self.machine, &mut self.piece);
         self.snapshot.write(|state| {
@@ -59,13 +65,13 @@ impl<M: StateMachine> Frozen<M> {
         })
     }
 
-    /// What is written.
+    /// The snapshot as far as it has been serialised.
     #[must_use]
     pub const fn snapshot(&self) -> &Snapshot {
         &self.snapshot
     }
 
-    /// Whether this executor is where the frozen one was.
+    /// Whether `other` has the same applied index and digest as the frozen state.
     #[must_use]
     pub fn is_where(&self, other: &Executor<M>) -> bool {
         let digest = self.machine.digest() ^ self.sum;
@@ -74,7 +80,7 @@ impl<M: StateMachine> Frozen<M> {
 }
 
 impl<M: StateMachine> Executor<M> {
-    /// The whole state, as of what is applied. Equal states give equal bytes.
+    /// Serialises the whole applied state. Equal states give equal bytes.
     #[must_use]
     pub fn save<P: Probe>(&self, probe: &mut P) -> Snapshot {
         let mut frozen = self.freeze(probe);
@@ -82,7 +88,7 @@ impl<M: StateMachine> Executor<M> {
         frozen.snapshot
     }
 
-    /// The state as of what is applied, to be written down.
+    /// Copies the applied state, so that it can be serialised in several steps.
     #[must_use]
     pub fn freeze<P: Probe>(&self, probe: &mut P) -> Frozen<M> {
         let below = bug_fuzzy_snapshot(self.applied_below, probe);
@@ -119,10 +125,10 @@ impl<M: StateMachine> Executor<M> {
         }
     }
 
-    /// The executor that [`save`](Self::save) wrote, on this replica.
+    /// Restores an executor from the bytes that [`save`](Self::save) wrote.
     ///
     /// # Errors
-    /// The bytes are no state.
+    /// Returns [`Malformed`] if the bytes are not a valid snapshot.
     pub fn load(bytes: &[u8], sessions_max: usize, salt: u64) -> Result<Self, Malformed> {
         let mut from = Reader::new(bytes);
         let applied_below = from.slot()?;
@@ -149,7 +155,7 @@ impl<M: StateMachine> Executor<M> {
     }
 }
 
-/// The next session.
+/// Reads the next session.
 pub(super) fn session(from: &mut Reader<'_>) -> Result<(SessionId, Session), Malformed> {
     let id = SessionId(from.u64()?);
     let (active, answered_below) = (from.slot()?, Sequence(from.counter("sequence")?));

@@ -1,4 +1,4 @@
-//! Commands that are applied once, and replies that are kept.
+//! Tests of exactly-once execution, the reply cache, eviction and snapshots.
 
 use std::collections::VecDeque;
 
@@ -43,7 +43,7 @@ impl Bench {
         self.executor.outcome(ended)
     }
 
-    /// A session for a client that has none yet.
+    /// Registers a new client and returns its session.
     fn register(&mut self) -> SessionId {
         self.register_for(self.slot)
     }
@@ -115,7 +115,7 @@ fn the_idlest_session_is_known_whoever_comes_and_goes() {
     for sequence in 0..5000 {
         let pick = dice.between(Span(0), Span(9)).0;
         match open.get(pick as usize) {
-            // Contracts look at all sessions to find out who goes.
+            // An assertion checks each eviction against all sessions.
             None => open.push_front(bench.register()),
             Some(session) => {
                 bench.append(*session, sequence, sequence, b"a");
@@ -178,7 +178,7 @@ fn a_reply_of_the_future_breaks_its_contract() {
         .answered(session, Sequence(0), Slot(0), &mut Full::default());
 }
 
-/// A session with two requests that were done, and from now on this bug.
+/// Returns a session with two executed requests, and a probe that injects `bug`.
 fn two_done(bug: Bug) -> (Bench, SessionId, Full) {
     let mut bench = Bench::new(4);
     let session = bench.register();
@@ -285,7 +285,7 @@ fn a_session_that_is_full_goes_on_once_its_client_has_had_its_replies() {
     }
     let next = PIPELINE_MAX as u64;
     assert_eq!(bench.append(session, next, 0, b"b"), Outcome::SessionGone);
-    // The same request, from a client that has had all before it.
+    // The same request again, now acknowledging all earlier replies.
     assert!(matches!(
         bench.append(session, next, next, b"b"),
         Outcome::Done { .. }

@@ -1,4 +1,4 @@
-//! What the proposer is at, and with what.
+//! The state of the proposer in each phase.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,14 +11,14 @@ use crate::message::{RequestId, Vote};
 use crate::sorted::Sorted;
 use crate::time::{Mono, Span};
 
-/// The values on their way are in so many slots, one behind the other, at most. A single one that is lost would
-/// else let a leader go on for as long as it takes, and everybody keeps in memory what is chosen behind it.
+/// The most slots that the proposals in flight may span. Without this limit, a leader could run
+/// arbitrarily far ahead of a lost accept, and every replica would hold the later values in memory.
 pub const REACH_MAX: u64 = 1 << 16;
 
-/// What the proposer is at.
+/// The phase of the proposer.
 #[derive(Clone, Hash, Debug, Default)]
 pub enum Phase {
-    /// It proposes nothing.
+    /// The replica is neither running phase 1 nor leading.
     #[default]
     Idle,
     /// Phase 1.
@@ -30,99 +30,104 @@ pub enum Phase {
 /// A client's command that waits to be proposed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Queued {
-    /// Whom to answer.
+    /// The client to reply to.
     pub from: ClientAddr,
-    /// Which request it is.
+    /// The id of the request.
     pub id: RequestId,
-    /// The operation and how much the client has been answered; none for a registration.
+    /// The sequence number below which the client has all replies, and the operation. `None` for a
+    /// registration.
     pub operation: Option<(Sequence, Bytes)>,
-    /// When it came.
+    /// When the command was queued.
     pub since: Mono,
 }
 
 impl Queued {
-    /// An upper bound of its encoded length in a batch.
+    /// An upper bound on the command's encoded length in a batch, in bytes.
     pub(super) fn size(&self) -> usize {
         32 + self.operation.as_ref().map_or(0, |(_, bytes)| bytes.len())
     }
 }
 
-/// A page of a promise.
+/// A page of a promise: an acceptor's accepts and chosen values in a range of slots.
 #[derive(Clone, Debug)]
 pub struct Page {
-    /// Its votes are from this slot on.
+    /// The first slot that the page covers.
     pub from: Slot,
-    /// In order of the slot.
+    /// The accepts and chosen values, in slot order.
     pub votes: Vec<Vote>,
-    /// Where the next page begins; none: this is the last.
+    /// The first slot of the next page, or `None` if this is the last page.
     pub next: Option<Slot>,
 }
 
-/// What a page of a promise led to.
+/// The effect of a promise page on phase 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Progress {
-    /// It said nothing new.
+    /// No action is needed: the page was stale, or it completed a promise but not a quorum.
     Nothing,
-    /// Its sender has another page, which is [to be asked for](super::Proposer::next_pages).
+    /// The sender has another page, which [has to be requested](super::Proposer::next_pages).
     More,
-    /// A quorum has told all.
+    /// A quorum has sent complete promises.
     Complete,
 }
 
-/// The next page of a promise.
+/// The next page of a partly received promise.
 #[derive(Clone, Copy, Hash, Debug)]
 pub(super) struct Cursor {
-    /// Its first slot.
+    /// The first slot of the page.
     pub from: Slot,
-    /// Whether it is asked for, or waits for catch-up; and since when.
+    /// Whether the page has been requested. If not, it waits for catch-up.
     pub is_asked: bool,
+    /// When the page was requested or began to wait.
     pub since: Mono,
-    /// How long it waits for a page of catch-up: twice what the fastest one of this promise took.
+    /// How long the page waits for each catch-up reply: twice the round-trip time of this promise's
+    /// fastest page.
     pub patience: Span,
 }
 
-/// Phase 1 under way.
+/// The state of phase 1.
 #[derive(Clone, Hash, Debug)]
 pub struct Recovery {
-    /// The ballot.
+    /// The ballot of the campaign.
     pub ballot: Ballot,
-    /// Votes are asked from this slot on.
+    /// The first slot for which accepts are requested.
     pub from: Slot,
-    /// How far those are who have told a part.
+    /// The next page of each acceptor whose promise is partly received.
     pub(super) cursors: BTreeMap<NodeId, Cursor>,
-    /// When catch-up last brought something.
+    /// When catch-up last advanced the commit index.
     pub(super) caught_up_at: Option<Mono>,
-    /// When everybody was asked for the first page.
+    /// When the first prepare was sent.
     pub(super) began: Mono,
-    /// Who has told all.
+    /// The acceptors whose promise is complete.
     pub(super) complete: NodeSet,
-    /// The highest vote that was reported for each slot.
+    /// For each slot, the reported chosen value, or else the accept with the highest ballot.
     pub(super) reported: BTreeMap<Slot, Vote>,
-    /// How long a page may take before it is asked for again.
+    /// The retransmission timeout of a prepare.
     pub(super) pace: Span,
     pub(super) resend_at: Mono,
-    /// How often questions were repeated since somebody told the next page.
+    /// The number of retransmission timeouts since a further page was last requested.
     pub(super) failures: u32,
     pub(super) injected: RecoveryBugState,
 }
 
 impl Recovery {
-    /// The first slot of the page that this node is to send next, and since when it is asked for.
+    /// The first slot of the page that is expected from `node`, and the time since which it is
+    /// expected.
     pub(super) fn wanted(&self, node: NodeId) -> (Slot, Mono) {
         let first = (self.from, self.began);
         let cursor = self.cursors.get(&node);
         cursor.map_or(first, |cursor| (cursor.from, cursor.since))
     }
 
-    /// When a page that waits is asked for, unless catch-up brings something before. What the pages before it took may
-    /// have been bad luck, so it waits no longer than phase 1 has lasted: then it is measured anew.
+    /// When a page that waits for catch-up is requested anyway. Earlier pages may have been slow by
+    /// chance, so the wait is also limited to the time that phase 1 had taken when the wait began.
+    /// The request then measures the round-trip time again.
     pub(super) fn waits_until(&self, cursor: &Cursor) -> Mono {
         let anew = cursor.since + (cursor.since - self.began);
         let late = |at| anew.min(at + cursor.patience);
         self.caught_up_at.map_or(cursor.since, late)
     }
 
-    /// When somebody is to be asked, if nothing comes before.
+    /// When the next prepare is due.
     pub(super) fn deadline(&self) -> Mono {
         let waiting = self.cursors.values().filter(|cursor| !cursor.is_asked);
         let ends = waiting.map(|cursor| self.waits_until(cursor));
@@ -130,45 +135,45 @@ impl Recovery {
     }
 }
 
-/// A value on its way to be chosen.
+/// A proposal in flight.
 #[derive(Clone, Hash, Debug)]
 pub struct Proposal {
     /// The value.
     pub value: Value,
     pub(super) since: Mono,
-    /// When it was first sent, or overdue last.
+    /// When the accept was first sent or last became overdue.
     pub(super) sent: Mono,
     pub(super) resend_at: Mono,
-    /// The last round of heartbeats that had begun when it was sent first.
+    /// The latest heartbeat round when the accept was first sent.
     pub(super) round: u64,
-    /// And when it was last sent again to each of these peers.
+    /// For each peer, the latest heartbeat round when the accept was last retransmitted to it.
     pub(super) copied: Sorted<NodeId, u64>,
 }
 
-/// Phase 2.
+/// The state of phase 2.
 #[derive(Clone, Hash, Debug)]
 pub struct Lead {
-    /// The ballot.
+    /// The leader's ballot.
     pub ballot: Ballot,
-    /// Everything that phase 1 reported is below.
+    /// The end of the slots that were recovered in phase 1.
     pub recovered_end: Slot,
-    /// What phase 1 brought back, and has no place in the window yet.
+    /// The values recovered in phase 1 that wait for room in the window.
     pub(super) recovered: VecDeque<(Slot, Value)>,
     /// The first slot without a proposal.
     pub(super) next: Slot,
     pub(super) in_flight: Sorted<Slot, Proposal>,
-    /// How long a value may take before it is sent again.
+    /// The retransmission timeout of a new accept.
     pub(super) pace: Span,
-    /// No proposal is due to be sent again before.
+    /// No retransmission is due before this time.
     pub(super) resend_at: Mono,
-    /// The last round of heartbeats that has begun.
+    /// The latest heartbeat round.
     pub(super) round: u64,
-    /// The last round that each peer has answered while something was on its way.
+    /// For each peer, the latest round that it acknowledged while proposals were in flight.
     pub(super) answered: Sorted<NodeId, u64>,
 }
 
 impl Lead {
-    /// A leadership that has proposed nothing yet, and whose first free slot is `next`.
+    /// Creates the state of a leader without proposals, whose first free slot is `next`.
     pub(super) const fn new(ballot: Ballot, next: Slot, pace: Span) -> Self {
         Self {
             ballot,
@@ -183,27 +188,27 @@ impl Lead {
         }
     }
 
-    /// The values on their way, in order of their slots.
+    /// The proposals in flight, in slot order.
     pub fn on_their_way(&self) -> impl Iterator<Item = (Slot, &Value)> {
         let all = self.in_flight.iter();
         all.map(|(slot, proposal)| (slot, &proposal.value))
     }
 
-    /// How many they are.
+    /// The number of proposals in flight.
     #[must_use]
     pub fn places(&self) -> usize {
         self.in_flight.len()
     }
 
-    /// How many slots lie from the first of them to the last.
+    /// The number of slots from the first proposal in flight to the last, inclusive.
     #[must_use]
     pub fn reach(&self) -> u64 {
         let ends = self.in_flight.first().zip(self.in_flight.last());
         ends.map_or(0, |((first, _), (last, _))| last.next().since(first))
     }
 
-    /// Whether a value for this slot, behind all others, may go on its way: fewer than `most` are, and it is near
-    /// enough to the first of them.
+    /// Whether the window has room for a proposal in `slot`, which follows all others: fewer than
+    /// `most` are in flight, and they would span at most [`REACH_MAX`] slots.
     pub(super) fn takes(&self, slot: Slot, most: usize) -> bool {
         let first = self.in_flight.first();
         let is_near = first.is_none_or(|(first, _)| slot.since(first) < REACH_MAX);

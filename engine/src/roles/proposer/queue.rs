@@ -1,5 +1,5 @@
-//! Commands that wait for a place in the window, and the batches that they leave in. A batch is closed by
-//! count, by bytes, or by the time that its first command has waited.
+//! The queue of commands that wait for room in the window. They leave in batches. A batch is due
+//! when it is full by count or by bytes, or when its first command has waited for `batch_delay`.
 
 use super::Proposer;
 use super::phase::{Phase, Queued};
@@ -11,10 +11,10 @@ use crate::probe::Probe;
 use crate::time::Mono;
 
 impl Proposer {
-    /// Takes a command in, unless the queue is full: then the client should come back later.
+    /// Queues a command.
     ///
     /// # Errors
-    /// The command itself.
+    /// Returns the command if the queue is full. The client should retry later.
     pub fn enqueue(&mut self, command: Queued) -> Result<(), Queued> {
         if self.queue.len() >= self.queue_max {
             return Err(command);
@@ -23,19 +23,19 @@ impl Proposer {
         Ok(())
     }
 
-    /// How many commands wait for a place in a batch.
+    /// The number of queued commands.
     #[must_use]
     pub fn queued(&self) -> usize {
         self.queue.len()
     }
 
-    /// Whether a single command is larger than a batch may be.
+    /// Whether `command` alone exceeds the byte limit of a batch.
     #[must_use]
     pub fn too_large(&self, command: &Queued) -> bool {
         command.size() > self.batch.1
     }
 
-    /// The next batch and its slot, if the window has a place and the batch is due.
+    /// Dequeues the next batch and returns it with its slot, if it is due and the window has room.
     pub fn batch<P: Probe>(&mut self, now: Mono, probe: &mut P) -> Option<(Slot, Value)> {
         let Phase::Leading(lead) = &self.phase else {
             return None;

@@ -1,8 +1,9 @@
-//! Phase 1: what could be chosen already comes back, in pages, from a quorum.
+//! Phase 1: collects from a quorum, in pages, every value that might have been chosen.
 //!
-//! A candidate that lags fetches what is chosen meanwhile, and need not hear it from each promiser as well. So the
-//! next page of a promise waits while catch-up is at least half as fast, and begins behind what that has brought. Where
-//! catch-up is slower, or is not answered, the promises tell all.
+//! A lagging candidate fetches committed values by catch-up at the same time, and does not need
+//! them from every acceptor as well. So the next page of a promise waits while catch-up is at least
+//! half as fast, and then starts after the slots that catch-up delivered. If catch-up is slower or
+//! gets no reply, the promises deliver all slots.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,7 @@ use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::time::Mono;
 
-/// What a promise says of a slot, for people.
+/// Describes an entry of a promise for an assertion message.
 fn reported((chosen, ballot): (bool, Ballot)) -> String {
     if chosen {
         "a value known to be chosen".to_owned()
@@ -31,7 +32,7 @@ fn reported((chosen, ballot): (bool, Ballot)) -> String {
 }
 
 impl Proposer {
-    /// Begins phase 1.
+    /// Starts phase 1 of `ballot` for the slots from `from` on.
     pub fn recover(&mut self, ballot: Ballot, from: Slot, now: Mono) {
         self.phase = Phase::Recovering(Recovery {
             ballot,
@@ -48,8 +49,8 @@ impl Proposer {
         });
     }
 
-    /// The nodes that phase 1 still waits for, with the page that is wanted, if it is time to ask
-    /// again.
+    /// If the retransmission timeout has expired, returns the peers to send a prepare to again,
+    /// each with the first slot of the missing page.
     pub fn ask_again<P: Probe>(
         &mut self,
         now: Mono,
@@ -67,7 +68,8 @@ impl Proposer {
         recovery.resend_at = now + recovery.pace.backed_off(recovery.failures).min(longest);
         return_if!(bug_prepare_is_not_resent(probe), Vec::new());
         let waiting = peers.filter(|peer| !recovery.complete.contains(*peer));
-        // How long others take says nothing of who has told nothing yet: its answer may be lost.
+        // Always retry a peer that has sent no page. Its reply may be lost, however slow the others
+        // are.
         let is_late = |peer: &NodeId| {
             let next = recovery.cursors.get(peer);
             next.is_none_or(|next| next.is_asked && now - next.since >= recovery.pace)
@@ -76,7 +78,8 @@ impl Proposer {
         late.map(|peer| (peer, recovery.wanted(peer).0)).collect()
     }
 
-    /// Catch-up has brought something. Says whether that is progress of phase 1: a promise is told in part.
+    /// Notes that catch-up has advanced. Returns whether that is progress for phase 1, which it is
+    /// while a promise is partly received.
     pub fn on_caught_up(&mut self, now: Mono) -> bool {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return false;
@@ -85,8 +88,9 @@ impl Proposer {
         !recovery.cursors.is_empty()
     }
 
-    /// Whom to ask for its next page now, and from which slot on. This node has all that is chosen below `known`,
-    /// and fetches the rest below `heard`.
+    /// Returns the peers to ask for their next page now, each with the page's first slot. `known`
+    /// is this replica's commit index, and `heard` is the commit index that catch-up is heading
+    /// for.
     pub fn next_pages(&mut self, now: Mono, known: Slot, heard: Slot) -> Vec<(NodeId, Slot)> {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Vec::new();
@@ -107,9 +111,9 @@ impl Proposer {
         pages
     }
 
-    /// A page of a promise at `ballot` from `node`, which may be this one. How long it took says when to ask
-    /// again for the next one, and to send again what is proposed: where messages are slow, more of them make it
-    /// worse.
+    /// Merges a page of the promise of `ballot` from `node`, which may be this replica. The page's
+    /// round-trip time sets the retransmission timeout of later prepares and of the first accepts,
+    /// because early retransmissions make a slow link worse.
     pub fn on_promise<P: Probe>(
         &mut self,
         now: Mono,
@@ -128,7 +132,8 @@ impl Proposer {
             return Progress::Nothing;
         }
         let (wanted, since) = recovery.wanted(node);
-        // Of two answers to one question the longer one may come last.
+        // A repeated prepare gets a shorter page, so the longer reply is still useful if it arrives
+        // later.
         let is_old = from > wanted || next.is_some_and(|next| next <= wanted);
         let repeated = is_old || recovery.complete.contains(node);
         if repeated && !probe.flip(Bug::PromiseCountedTwice, false, next.is_none()) {
@@ -191,12 +196,13 @@ impl Proposer {
         }
     }
 
-    /// Ends phase 1: what to propose for each slot up to the last one that was reported or that is
-    /// known to be chosen, holes included. `chosen` are those that need no proposal.
+    /// Ends phase 1. Returns a value for every slot from the start of phase 1 to the highest slot
+    /// that was reported or is below `chosen_end`, with no-ops in the gaps. Entries marked `chosen`
+    /// need no proposal.
     ///
-    /// A candidate that was overtaken may know more chosen slots than its promises report. What it
-    /// proposes anew comes behind them: a vote at its ballot for another value, below its commit
-    /// point, would be taken for chosen.
+    /// A candidate that a higher ballot has overtaken may know more chosen slots than its promises
+    /// report. New commands must go after those slots. Otherwise a follower could accept another
+    /// value in such a slot, and treat it as chosen when the leader's commit index passes it.
     pub fn lead<P: Probe>(
         &mut self,
         chosen_end: Slot,

@@ -1,4 +1,4 @@
-//! The proposer by itself: phase 1, the window, batches, and its contracts broken.
+//! Tests of the proposer alone: phase 1, the window, batches and assertions.
 
 use super::*;
 use crate::bugs::Bug;
@@ -111,8 +111,9 @@ fn questions_that_nobody_answers_are_asked_later_and_later() {
     assert!(waits.is_sorted() && waits[7] == 8 * waits[0], "{waits:?}");
 }
 
-/// When a promiser is asked by a candidate that lacks 100 pages of one slot, until it is asked for what is open. Its
-/// n-th page takes as long as `page` says, and one of catch-up takes `fetch`.
+/// Returns the times at which a candidate that lacks 100 slots requests single-slot pages from an
+/// acceptor, until it reaches the uncommitted slots. Page `n` takes `page(n)` to arrive, and each
+/// slot of catch-up takes `fetch`.
 fn asked(page: impl Fn(usize) -> u64, fetch: u64) -> Vec<u64> {
     let mut proposer = proposer();
     proposer.recover(BALLOT, Slot(0), Mono(0));
@@ -189,7 +190,7 @@ fn what_took_long_is_repeated_later_in_both_phases() {
         let page = Page { from, votes, next };
         proposer.on_promise(Mono(now), NodeId(node), BALLOT, page, &three(), &mut probe)
     };
-    // The short answer to a repeated question comes first, and tells less.
+    // The short reply to a repeated prepare arrives first.
     hear(&mut proposer, 3 * usual, 1, 0, Some(1));
     proposer.next_pages(Mono(3 * usual), Slot(0), Slot(0));
     assert_eq!(proposer.deadline(), Some(Mono(usual)), "it was due already");
@@ -339,8 +340,8 @@ fn a_lead_without_a_quorum_breaks_its_contract() {
     proposer.lead(Slot(0), &three(), &mut Full::default());
 }
 
-/// A proposer with this bug that has heard, from two nodes, of an old vote in slot 0 and of a newer
-/// one.
+/// Returns a proposer with `bug` injected, to which two peers have reported a lower and then a
+/// higher accept in slot 0.
 fn recovered(bug: Bug) -> (Proposer, Full) {
     let (mut proposer, mut probe) = (proposer(), Full::new(Some(bug)));
     proposer.recover(BALLOT, Slot(0), Mono(0));

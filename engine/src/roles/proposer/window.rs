@@ -1,4 +1,4 @@
-//! Phase 2: values on their way, in a window of slots, until each is chosen.
+//! Phase 2: the window of proposals in flight, and their retransmission.
 
 use super::Proposer;
 use super::phase::{Phase, Proposal};
@@ -11,14 +11,14 @@ use crate::sorted::Sorted;
 use crate::time::Mono;
 
 impl Proposer {
-    /// Keeps a value that phase 1 brought back until the window has a place for it.
+    /// Queues a value recovered in phase 1 until the window has room for it.
     pub fn propose_again(&mut self, slot: Slot, value: Value) {
         if let Phase::Leading(lead) = &mut self.phase {
             lead.recovered.push_back((slot, value));
         }
     }
 
-    /// The next value that phase 1 brought back, if the window has a place.
+    /// Dequeues the next value recovered in phase 1, if the window has room.
     pub fn recovered(&mut self) -> Option<(Slot, Value)> {
         let places = self.places();
         let Phase::Leading(lead) = &mut self.phase else {
@@ -29,7 +29,7 @@ impl Proposer {
         takes.then(|| lead.recovered.pop_front()).flatten()
     }
 
-    /// The first slot without a proposal, while leading.
+    /// The first slot without a proposal, if this replica is the leader.
     #[must_use]
     pub const fn next(&self) -> Option<Slot> {
         match &self.phase {
@@ -38,7 +38,7 @@ impl Proposer {
         }
     }
 
-    /// Puts a value on its way in a slot.
+    /// Adds the proposal of `value` in `slot` to the window.
     pub fn start<P: Probe>(&mut self, slot: Slot, value: Value, now: Mono, probe: &mut P) {
         contract!(
             probe,
@@ -73,7 +73,7 @@ impl Proposer {
         }
     }
 
-    /// The value on its way in a slot.
+    /// The value in flight in `slot`.
     #[must_use]
     pub fn proposal(&self, slot: Slot) -> Option<&Value> {
         match &self.phase {
@@ -82,9 +82,12 @@ impl Proposer {
         }
     }
 
-    /// A slot is chosen: its place in the window is free. What was sent once says how long that takes now (Karn
-    /// and Partridge, SIGCOMM '87), and what was sent before it and is still on its way is lost, or its answer
-    /// is: after as long again it is sent once more, however often that was in vain.
+    /// Removes a chosen slot from the window.
+    ///
+    /// If its proposal was never overdue, the round-trip time sets the retransmission timeout (Karn
+    /// and Partridge, SIGCOMM '87). Proposals that were last sent before it, or their
+    /// acknowledgements, are then presumed lost. They are retransmitted within that timeout,
+    /// regardless of their backoff.
     pub fn settle(&mut self, slot: Slot, now: Mono) {
         if let Phase::Leading(lead) = &mut self.phase {
             let settled = lead.in_flight.remove(slot);
@@ -104,14 +107,14 @@ impl Proposer {
         }
     }
 
-    /// Heartbeats of this round are sent, behind all that is on its way.
+    /// Notes that the heartbeats of `round` were sent, after all proposals now in flight.
     pub const fn on_heartbeat(&mut self, round: u64) {
         if let Phase::Leading(lead) = &mut self.phase {
             lead.round = round;
         }
     }
 
-    /// A peer has answered a heartbeat of this round.
+    /// Notes that `peer` has acknowledged the heartbeat of `round`.
     pub fn on_heartbeat_reply(&mut self, peer: NodeId, round: u64) {
         if let Phase::Leading(lead) = &mut self.phase
             && !lead.in_flight.is_empty()
@@ -121,10 +124,14 @@ impl Proposer {
         }
     }
 
-    /// Whether an overdue value is sent to this peer again: it has answered a heartbeat that was sent behind the
-    /// last copy. Until then that may only wait on a link that is full, where more copies would make all later values
-    /// overdue too. The first value is sent again in any case, so nothing rests on heartbeats. TCP finds losses by
-    /// the same two rules (RACK, RFC 8985; RFC 6298, 5.4).
+    /// Decides whether to retransmit the overdue proposal in `slot` to `peer`, and records the
+    /// decision.
+    ///
+    /// The accept counts as lost once the peer has acknowledged a heartbeat that was sent after the
+    /// last copy. Until then it may only be queued on a saturated link, where more copies would
+    /// make all later proposals overdue too. The first proposal in the window is always
+    /// retransmitted, so progress does not depend on heartbeats. TCP detects loss by the same two
+    /// rules (RACK, RFC 8985; RFC 6298, 5.4).
     pub fn sends_again(&mut self, slot: Slot, peer: NodeId) -> bool {
         let Phase::Leading(lead) = &mut self.phase else {
             return false;
@@ -141,8 +148,8 @@ impl Proposer {
         is_lost
     }
 
-    /// Values that have been on their way for too long. The next ones are given more time: where messages are
-    /// slow, more of them make it worse.
+    /// Returns the proposals whose retransmission timeout has expired. Backs off their timeouts and
+    /// that of new proposals, because early retransmissions make a slow link worse.
     pub fn overdue<P: Probe>(&mut self, now: Mono, probe: &mut P) -> Vec<(Slot, Value)> {
         let (resend, longest) = (self.resend, self.resend_max);
         let Phase::Leading(lead) = &mut self.phase else {
@@ -157,7 +164,7 @@ impl Proposer {
                 let age = now - proposal.since;
                 proposal.resend_at = now + age.min(longest);
                 proposal.sent = now;
-                // It takes at least as long as this one has waited.
+                // A round trip takes at least as long as this proposal has waited.
                 lead.pace = lead.pace.max(age.twice()).min(longest);
                 if probe.flip(Bug::NoAcceptRetransmit, true, false) {
                     overdue.push((slot, proposal.value.clone()));
