@@ -5,681 +5,751 @@ use super::Card;
 bugs! {
     AcceptBelowPromise = "accept-below-promise",
         "acceptor", "safety-agreement", "easy",
-        "An accept of a deposed ballot is voted for and acknowledged.",
+        "An acceptor accepts and acknowledges a value at a ballot below its promise.",
         "synthetic (canonical Paxos mutant)";
     AcceptDoesNotRaisePromise = "accept-does-not-raise-promise",
         "acceptor", "safety-agreement", "hard",
-        "A vote at a ballot above the promise leaves the promise as it was.",
+        "An acceptor that accepts a value at a ballot above its promise does not raise the \
+         promise.",
         "Brooker 'The Bug in Paxos Made Simple'; Cassandra PR#1327 / CASSANDRA-17162 (claimed, \
          ruled not a bug there)";
     PromiseReportsPromisedAsAccepted = "promise-reports-promised-as-accepted",
         "acceptor", "safety-agreement", "hard",
-        "A promise reports each vote at the promised ballot instead of the ballot that it was \
-         cast at.",
+        "A promise reports each accept with the promised ballot instead of the ballot at which it \
+         was accepted.",
         "VR Revisited log-view rule (view != last normal view); synthetic form";
     PromiseBeforeFsync = "promise-before-fsync",
         "acceptor", "safety-agreement", "medium",
-        "A promise is answered when its first copy is written, before any sync.",
+        "A promise is sent as soon as its first copy is written, before any fsync.",
         "NodeDB #161; Raft's persist-before-reply rule";
     PromiseForgottenAtRestart = "promise-forgotten-at-restart",
         "acceptor", "safety-agreement", "medium",
-        "After a restart a node is bound by its votes alone, and not by what it promised since.",
+        "After a restart, a replica ignores its stored promise and honours only the ballots of \
+         its accepts.",
         "Lamport, Paxos Made Simple, section 2.5; synthetic form";
     AcceptedBeforeFsync = "accepted-before-fsync",
         "acceptor", "durability-loss", "medium",
-        "A vote is acknowledged when its record is written, before the sync.",
+        "An accept is acknowledged when its record is written, before the fsync.",
         "tikv #994; etcd #10166";
     AcceptComparesRoundOnly = "accept-compares-round-only",
         "acceptor", "safety-agreement", "hard",
-        "An accept of the promised round is voted for, though its node is the lower one.",
+        "An acceptor compares only the rounds of ballots, so it accepts a lower ballot of the \
+         promised round.",
         "synthetic (ballots compared as bare rounds); cf. orakl PR#2287";
     EqualPrepareRefused = "equal-prepare-refused",
         "acceptor", "liveness", "medium",
-        "A prepare that comes again is refused, so a lost promise is lost, and there is no second \
-         page.",
+        "An acceptor rejects a repeated prepare, so a lost promise is never resent and no second \
+         page can be requested.",
         "willemt/raft PR#116; phxpaxos #34";
     PromiseOmitsVotesInFlight = "promise-omits-votes-in-flight",
         "acceptor", "safety-agreement", "hard",
-        "A promise reports durable votes alone; those on their way to the disk are acknowledged \
-         after it.",
+        "A promise omits the accepts that are not durable yet, although they are acknowledged \
+         afterwards.",
         "etcd/raft unstable-log rule; synthetic form";
     ResentAcceptAckedAtOnce = "resent-accept-acked-at-once",
         "acceptor", "durability-loss", "medium",
-        "An accept that comes again is acknowledged though the vote is still on its way to the \
-         disk.",
+        "A retransmitted accept is acknowledged at once, although its record is not durable yet.",
         "d-engine PR#447 class; synthetic form";
     PromiseRaisesOneCopy = "promise-raises-one-copy",
         "acceptor", "safety-agreement", "medium",
-        "A raised promise is written to its first copy alone; the second keeps that of the boot.",
+        "A raised promise is written only to its first copy. The second copy keeps the promise \
+         from startup.",
         "TigerBeetle's superblock copies; synthetic form";
     Phase1PicksArbitraryValue = "phase1-picks-arbitrary-value",
         "phase1-recovery", "safety-agreement", "medium",
-        "Phase 1 keeps the first vote that is reported for a slot, not the highest.",
+        "Phase 1 keeps the first accept that is reported for a slot, instead of the accept with \
+         the highest ballot.",
         "synthetic (canonical Paxos mutant)";
     Phase1FillsHolesFromOwnLog = "phase1-fills-holes-from-own-log",
         "phase1-recovery", "safety-agreement", "medium",
-        "A new leader fills slots that are missing from its own log with no-ops, whatever the \
-         promises report.",
+        "A new leader fills the gaps in its own log with no-ops, even if promises report values \
+         for those slots.",
         "Apache Iggy PR#3824 (view change discarded committed ops)";
     NextSlotFromOwnLog = "next-slot-from-own-log",
         "phase1-recovery", "safety-agreement", "easy",
-        "A new leader goes on after its own last slot, not after the last one that the promises \
-         report.",
+        "A new leader continues after the last slot of its own log, instead of the last slot that \
+         the promises report.",
         "OCons PR#21 / Iggy PR#3824 class";
     PromisePageTruncatedSilently = "promise-page-truncated-silently",
         "phase1-recovery", "safety-agreement", "medium",
-        "The first page of a promise counts as all of it.",
+        "A candidate treats the first page of a promise as the whole promise.",
         "OCons PR#21 (partial log merge); synthetic form";
     SkipPhase1IfWasLeader = "skip-phase1-if-was-leader",
         "phase1-recovery", "safety-agreement", "medium",
-        "A node that has led before goes straight to phase 2 with a higher ballot.",
+        "A replica that has led before skips phase 1 and starts phase 2 at its new ballot.",
         "synthetic (unsound stable-leader optimization)";
     OvertakenCandidateProposesAnew = "overtaken-candidate-proposes-anew",
         "phase1-recovery", "safety-agreement", "hard",
-        "A new leader forgets what it learned since its campaign, and proposes anew in slots that \
-         are chosen above its ballot.",
-        "Synod itself, until 2026-11-30; found by `synod-explore`";
+        "A new leader ignores the slots that it learned during its campaign, and proposes new \
+         values in slots that a higher ballot has already chosen.",
+        "past bug of this engine; found by `synod-explore`";
     PromiseCountedTwice = "promise-counted-twice",
         "phase1-recovery", "safety-agreement", "easy",
-        "Promises are counted as messages, so a duplicate makes a quorum.",
+        "A candidate counts promise messages instead of replicas, so a duplicate can complete a \
+         quorum.",
         "SandTable Xraft election_safety class";
     RetryTimerBumpsBallot = "retry-timer-bumps-ballot",
         "phase1-recovery", "safety-agreement", "medium",
-        "A leader that is refused raises its ballot and goes on without phase 1.",
+        "A rejected leader raises its ballot and continues without running phase 1.",
         "synthetic";
     BallotReuseAfterRestart = "ballot-reuse-after-restart",
         "phase1-recovery", "safety-agreement", "hard",
-        "A node that comes back campaigns again at the ballot of its own that it promised last.",
+        "After a restart, a replica campaigns again at its own ballot that it promised last.",
         "phxpaxos #145 (hazard as reported)";
     RecoveredValueKeepsOldBallot = "recovered-value-keeps-old-ballot",
         "phase1-recovery", "safety-agreement", "hard",
-        "A value that a quorum of promises reports counts as chosen, at whatever ballots it was \
-         voted for.",
+        "Phase 1 treats a value as chosen if a quorum of promises reports it, even if it was \
+         accepted at different ballots.",
         "LogCabin #44; canonical/raft #220; PySyncObj #169 (SandTable)";
     TruncatedPrefixReadAsEmpty = "truncated-prefix-read-as-empty",
         "phase1-recovery", "safety-agreement", "medium",
-        "A promise says nothing of slots whose votes are forgotten because they are chosen.",
+        "A promise omits the slots that the acceptor has committed, as if it had accepted no \
+         value in them.",
         "synthetic (cf. ArangoDB PR#3413)";
     Phase1RanksByBallotAlone = "phase1-ranks-by-ballot-alone",
         "phase1-recovery", "safety-agreement", "medium",
-        "A value that is reported as chosen counts as a vote of the lowest ballot.",
+        "Phase 1 ranks a value that is reported as chosen like an accept at the lowest ballot, so \
+         any other accept replaces it.",
         "synthetic";
     Phase1SkipsHeardPrefix = "phase1-skips-heard-prefix",
         "phase1-recovery", "liveness", "hard",
-        "A candidate asks for votes only beyond what it has heard to be chosen, and perhaps nobody \
-         alive knows what was.",
+        "A candidate starts phase 1 at a commit index that it has only heard of, although no live \
+         replica may be able to supply the earlier slots.",
         "TigerBeetle PR#561 class; synthetic form";
     PagesSkipWhatIsFetched = "pages-skip-what-is-fetched",
         "phase1-recovery", "safety-agreement", "hard",
-        "The next page of a promise is asked for behind what catch-up is still to bring.",
-        "synthetic (phase 1 beside catch-up)";
+        "A candidate's request for the next page of a promise skips the slots that catch-up has \
+         not delivered yet.",
+        "synthetic (phase 1 concurrent with catch-up)";
     CandidateSkipsOwnVotes = "candidate-skips-own-votes",
         "phase1-recovery", "safety-agreement", "medium",
-        "A candidate counts its own promise but not its own votes.",
+        "A candidate counts its own promise but ignores its own accepts.",
         "synthetic";
     PromiseOfEarlierCampaignCounts = "promise-of-earlier-campaign-counts",
         "phase1-recovery", "safety-agreement", "hard",
-        "A late promise of an earlier campaign counts for the present one.",
+        "A candidate counts a late promise for an earlier ballot towards its current campaign.",
         "little-raft #44; eatonphil/raft-rs #3";
     PromisePageSkipsBoundary = "promise-page-skips-boundary",
         "phase1-recovery", "safety-agreement", "medium",
-        "The vote that did not fit on a page is not on the next one either.",
+        "The first accept that does not fit on a page of a promise is left out of the next page \
+         too.",
         "synthetic";
     TakeoverLeavesHoles = "takeover-leaves-holes",
         "phase1-recovery", "liveness", "medium",
-        "A new leader proposes what was reported and leaves the holes between.",
+        "A new leader proposes the reported values again but does not fill the gaps between them \
+         with no-ops.",
         "synthetic (Paxos Made Simple, section 3)";
     HalfIsAQuorum = "half-is-a-quorum",
         "phase1-recovery", "safety-agreement", "easy",
-        "In a cluster of an even number of nodes half of them decide.",
+        "In a cluster with an even number of replicas, exactly half of them count as a quorum.",
         "synthetic (canonical)";
     AcceptAckCountedTwice = "accept-ack-counted-twice",
         "phase2-pipelining", "safety-agreement", "easy",
-        "Votes are counted as messages, so a duplicate makes a quorum.",
+        "A leader counts acknowledgement messages instead of replicas, so a duplicate can \
+         complete a quorum.",
         "synthetic (canonical)";
     AckBallotUnchecked = "ack-ballot-unchecked",
         "phase2-pipelining", "safety-agreement", "medium",
-        "A vote of an older ballot counts for the present one.",
+        "A leader counts an acknowledgement of an older ballot towards its current ballot.",
         "MyPaxos #18 class; synthetic form";
     CommitOnNack = "commit-on-nack",
         "phase2-pipelining", "safety-agreement", "medium",
-        "A refusal counts as a vote for whatever is on its way.",
+        "A leader counts a reject as an acknowledgement of every slot in flight.",
         "CCF, NSDI '25 (commit advances on a refused append)";
     GappedAcceptCumulativeAck = "gapped-accept-cumulative-ack",
         "phase2-pipelining", "durability-loss", "medium",
-        "An acknowledgement of a slot also acknowledges the slots before it that are missing.",
+        "A follower that acknowledges a slot also acknowledges earlier slots that it has not \
+         accepted.",
         "Oxia PR#1239";
     CommitOverHole = "commit-over-hole",
         "phase2-pipelining", "safety-agreement", "easy",
-        "A chosen slot is applied though one before it is not chosen.",
+        "A replica applies a chosen slot although an earlier slot is not known to be chosen.",
         "Iggy PR#4073 (contiguous commit rule)";
     CommitAppliesStaleBallotEntry = "commit-applies-stale-ballot-entry",
         "phase2-pipelining", "safety-agreement", "medium",
-        "What is below the commit point is applied whatever ballot it was voted for at.",
+        "A follower applies its accepted values below the leader's commit index, even if they \
+         were accepted at another ballot.",
         "Apache Iggy PR#4191 (seed 144); cockroach #122690";
     LeaderSelfAckBeforeFsync = "leader-self-ack-before-fsync",
         "phase2-pipelining", "durability-loss", "medium",
-        "The leader counts its own vote when it proposes, not when it is durable.",
+        "A leader counts its own accept when it proposes, before the accept is durable.",
         "etcd #14370 (single node loses a write); TigerBeetle PR#861";
     BatchAckedAfterFirstRecord = "batch-acked-after-first-record",
         "phase2-pipelining", "durability-loss", "medium",
-        "A group of several sectors is acknowledged when the first of them is synced.",
+        "A log write of several sectors is acknowledged when only its first sector has been \
+         fsynced.",
         "synthetic";
     TalliesSurviveElection = "tallies-survive-election",
         "phase2-pipelining", "safety-agreement", "hard",
-        "A leader that is elected again goes on counting the votes of its earlier ballot.",
+        "A re-elected leader keeps counting the acknowledgements of its earlier ballot.",
         "copycat #29 (matchIndex not reset)";
     AckRunFillsGaps = "ack-run-fills-gaps",
         "phase2-pipelining", "safety-agreement", "medium",
-        "An acknowledgement of several slots counts for those between them too.",
+        "A leader counts an acknowledgement of several slots for the slots between them too.",
         "synthetic; cf. Oxia PR#1239";
     CommitIndexRegresses = "commit-index-regresses",
         "phase2-pipelining", "safety-linearizability", "easy",
-        "A follower takes a leader's commit point for its own, though it knows more to be chosen.",
+        "A follower adopts the leader's commit index even if its own is higher.",
         "PySyncObj #166 (SandTable)";
     CommitBoundInclusive = "commit-bound-inclusive",
         "phase2-pipelining", "safety-agreement", "easy",
-        "A follower takes the first slot that is not known to be chosen for chosen.",
+        "A follower treats the exclusive commit index as inclusive, and so commits a slot that \
+         may not be chosen.",
         "scylladb #9965 class; synthetic form";
     OverruledLeaderGoesOn = "overruled-leader-goes-on",
         "phase2-pipelining", "safety-agreement", "hard",
-        "A leader that learns that another value was chosen in a slot of its own goes on leading.",
-        "Synod itself (`scenarios/regressions/deposed-leader-commits.toml`)";
+        "A leader keeps leading after it learns that another value was chosen in a slot where it \
+         proposed.",
+        "past bug of this engine (`scenarios/regressions/deposed-leader-commits.toml`)";
     AcceptInChosenSlotAcked = "accept-in-chosen-slot-acked",
         "phase2-pipelining", "safety-agreement", "medium",
-        "An accept in a slot that is known to be chosen is acknowledged, whatever its ballot and \
-         value.",
-        "TigerBeetle PR#751 gone wrong; synthetic form";
+        "An acceptor acknowledges any accept for a slot that it knows to be chosen, regardless of \
+         ballot and value.",
+        "a faulty variant of TigerBeetle PR#751; synthetic form";
     CommitPointOverHole = "commit-point-over-hole",
         "phase2-pipelining", "safety-agreement", "medium",
-        "A leader's heartbeats say that all is chosen up to the last chosen slot, holes included.",
+        "A leader's heartbeat reports a commit index after its highest chosen slot, although \
+         earlier slots are undecided.",
         "synthetic; cf. Iggy PR#4073";
     LearnedSlotKeepsItsPlace = "learned-slot-keeps-its-place",
         "phase2-pipelining", "liveness", "medium",
-        "A slot that the leader learns from a peer keeps its place in the window.",
+        "A slot that the leader learns from a peer is never removed from the leader's window.",
         "atomix PR#466 class; synthetic form";
     BatchDropsOverflow = "batch-drops-overflow",
         "phase2-pipelining", "liveness", "medium",
-        "The command that does not fit into a batch any more is lost, and its retries are thought \
-         under way.",
+        "The command that does not fit in a batch is dropped, and its retries are ignored because \
+         it still counts as pending.",
         "synthetic";
     NoQuorumCheckPartialPartition = "no-quorum-check-partial-partition",
         "leader-election-leases", "liveness", "medium",
-        "A leader that no quorum answers never steps down.",
+        "A leader does not step down when no quorum replies to it.",
         "Cloudflare/etcd 2020 outage; Omni-Paxos quorum-loss scenario";
     DeafCandidateDeposesForever = "deaf-candidate-deposes-forever",
         "leader-election-leases", "liveness", "medium",
-        "A node that hears no leader campaigns without asking whether it could win.",
+        "A replica that hears no leader campaigns without waiting for its pre-vote to succeed.",
         "TigerBeetle 'Simulation Testing for Liveness' 2023";
     ConstrainedElectionRefused = "constrained-election-refused",
         "leader-election-leases", "liveness", "hard",
-        "A replica that knows more to be chosen than a candidate does not promise.",
+        "A replica does not promise a candidate whose commit index is lower than its own.",
         "Omni-Paxos constrained-election scenario";
     RefusalTeachesNoBallot = "refusal-teaches-no-ballot",
         "leader-election-leases", "liveness", "hard",
-        "A candidate learns no ballot from who refuses it or canvasses, and may ask too low for \
-         ever.",
+        "A replica ignores the ballots in rejects and pre-vote messages, so it may campaign at \
+         too low a ballot for ever.",
         "synthetic; cf. nats-server PR#5021";
     HeartbeatComparesRoundOnly = "heartbeat-compares-round-only",
         "leader-election-leases", "safety-linearizability", "hard",
-        "A heartbeat of the promised round is answered, though its node is the lower one.",
+        "A follower compares only the rounds of ballots, so it acknowledges a heartbeat at a \
+         lower ballot of the promised round.",
         "synthetic; cf. orakl PR#2287";
     ReplyBeforeQuorum = "reply-before-quorum",
         "learner-apply", "safety-linearizability", "easy",
-        "The second vote makes a slot chosen, whatever the quorum.",
+        "A leader commits a slot after two acknowledgements, regardless of the quorum size.",
         "synthetic (canonical); Jepsen redis-raft class";
     LearnedValueOnlyInMemory = "learned-value-only-in-memory",
         "learner-apply", "safety-agreement", "hard",
-        "A learned value that replaces a conflicting vote is not logged.",
+        "A chosen value that is learned from a peer is not logged if the replica had accepted \
+         another value in that slot.",
         "TigerBeetle PR#2711 (wrong header kept); openraft PR#559/561";
     NoopConsumesReply = "noop-consumes-reply",
         "learner-apply", "safety-linearizability", "medium",
-        "Applying a no-op answers whoever has waited longest.",
+        "Applying a no-op sends a success reply to an unrelated pending request.",
         "synthetic (cf. ClickHouse Keeper PR#114401)";
     HashOrderLeaks = "hash-order-leaks",
         "learner-apply", "safety-agreement", "easy",
-        "The commands of a batch are applied in an order of the replica's own.",
+        "Some replicas apply the commands of a batch in reverse order, as if they iterated over a \
+         hash table.",
         "cockroach #7353 class; Jepsen VoltDB (determinism)";
     HintFromHeardCommitPoint = "hint-from-heard-commit-point",
         "learner-apply", "safety-agreement", "hard",
-        "The log notes as chosen what was only heard to be, and recovery believes its votes there.",
+        "A replica logs a peer's commit index before it has the chosen values, so recovery treats \
+         its own accepts in those slots as chosen.",
         "camunda PR#30354 class; synthetic form";
     ReplayKeepsFirstRecord = "replay-keeps-first-record",
         "learner-apply", "safety-agreement", "medium",
-        "Of several records of a chosen slot recovery takes the first, not the latest.",
+        "If a committed slot has several log records, recovery uses the first instead of the \
+         latest.",
         "TigerBeetle PR#2711 class; synthetic form";
     CommitRedeliveryReapplies = "commit-redelivery-reapplies",
         "learner-apply", "safety-linearizability", "easy",
-        "A commit point that is heard of again has its last slot applied again.",
+        "A follower that receives the same commit index again applies the last slot again.",
         "shaj13/raft #27 class; synthetic form";
     LateCatchUpReplyShifted = "late-catch-up-reply-shifted",
         "learner-apply", "safety-agreement", "hard",
-        "A catch-up reply that is late in part is taken to begin where this replica is by now.",
+        "A catch-up reply that overlaps committed slots is treated as if it started at the commit \
+         index, so its values land in the wrong slots.",
         "synthetic";
     FsyncErrorIgnored = "fsync-error-ignored",
         "wal-fsync-recovery", "durability-loss", "easy",
-        "A failed sync of the log counts as a success.",
+        "A failed fsync of the log is treated as a success.",
         "Rebello et al., ATC '20; cockroach #37102";
     FsyncRetryTrusted = "fsync-retry-trusted",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "A failed sync is tried again on the same file, and the second answer is trusted.",
+        "A failed fsync is retried on the same file, and the result of the retry is trusted.",
         "Rebello et al., ATC '20; rostam #94; raft-engine #131";
     WriteAfterFailedFsyncAcked = "write-after-failed-fsync-acked",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "After a failed sync the log goes on behind the lost group, and recovery stops at the gap.",
+        "After a failed fsync, the log continues after the lost write, and recovery stops at the \
+         gap.",
         "cockroach #37102";
     TornTailNotTruncated = "torn-tail-not-truncated",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "Recovery stops at a torn group but does not cut it; what is appended later lies behind \
-         it and is not read again.",
+        "Recovery stops at a torn write but does not truncate it, so the next recovery misses the \
+         records that are appended after it.",
         "amelie #17; turbokv #8";
     MidlogCorruptionIsTail = "midlog-corruption-is-tail",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "A damaged sector in the middle of the log is taken for its end.",
+        "Recovery treats a corrupt sector in the middle of the log as the end of the log.",
         "Alagappan et al., FAST '18; pebble #453";
     NoDirectoryFsync = "no-directory-fsync",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "A new segment is used before the directory that names it is synced.",
+        "A new log segment is used without an fsync of its directory.",
         "Pillai et al., OSDI '14; raft-engine #131";
     HardstateFileUnsynced = "hardstate-file-unsynced",
         "wal-fsync-recovery", "safety-agreement", "medium",
-        "A raised promise is written to its files, which are not synced.",
+        "A raised promise is written to its files without an fsync.",
         "Pillai et al., OSDI '14; synthetic form";
     ReplayStopsBeforeLastSegment = "replay-stops-before-last-segment",
         "wal-fsync-recovery", "durability-loss", "hard",
-        "A torn group at a segment's end makes recovery ignore the segments after it.",
+        "A torn write at the end of a log segment makes recovery ignore the later segments.",
         "acoustid-index PR#157";
     ZeroedRecordValid = "zeroed-record-valid",
         "wal-fsync-recovery", "safety-agreement", "medium",
-        "Sectors of a group that were never written are read as zeros, and what decodes counts.",
+        "Recovery accepts a log write whose unwritten sectors read as zeros, and uses every \
+         record that decodes.",
         "mysticeti #219 (parsing rule); synthetic form";
     SecondRescueForgetsGroup = "second-rescue-forgets-group",
         "wal-fsync-recovery", "durability-loss", "hard",
-        "What a failed sync left is carried into a new file at the first attempt alone.",
+        "After a failed fsync, the unsynced records are copied to a new segment only on the first \
+         attempt. They are lost if that attempt fails too.",
         "raft-engine #131 class; synthetic form";
     SyncCoversWhatCameLater = "sync-covers-what-came-later",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "A sync counts for the records too that came while it was under way.",
+        "An fsync is counted for the records that arrived while it was in progress too.",
         "milvus talon #428 (rule); synthetic form";
     RecoveredTailNotRewritten = "recovered-tail-not-rewritten",
         "wal-fsync-recovery", "durability-loss", "hard",
-        "What recovery finds above the watermark counts but is not written again, and the next \
-         boot voids it.",
+        "Recovery uses the records after the log's last confirmed fsync without writing them \
+         again, so the next restart discards them.",
         "Rebello et al., ATC '20; synthetic form";
     GroupsShareABlock = "groups-share-a-block",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "A group of the log is written beside a synced one, into the same block of the disk: a power loss \
-         at that takes both.",
+        "A log write shares a disk block with an earlier, fsynced write, so a power loss during \
+         the write can destroy both.",
         "SQLite, Powersafe Overwrite; synthetic form";
     PromisePairUnnamed = "promise-pair-unnamed",
         "wal-fsync-recovery", "durability-loss", "hard",
-        "The old pair of promise files is removed before the names of the new one are durable.",
+        "The old pair of promise files is deleted before the directory entries of the new pair \
+         are durable.",
         "Pillai et al., OSDI '14; synthetic form";
     DedupInLeaderMemory = "dedup-in-leader-memory",
         "client-sessions-reads", "safety-linearizability", "easy",
-        "Only the leader that executed a request knows that it did.",
+        "Only the leader under which a request was executed recognises its retries, so a later \
+         leader executes it again.",
         "synthetic; RaftOS #2";
     DedupAtProposeOnly = "dedup-at-propose-only",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "Duplicates are filtered when proposed, not when applied.",
+        "Duplicate requests are filtered only when they are proposed, not when they are applied.",
         "RaftOS #2 (doubled entries)";
     SeqSkipCountsAsDup = "seq-skip-counts-as-dup",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "A request below the highest executed one counts as executed.",
-        "atomix PR#466 neighbourhood; synthetic form";
+        "A request with a lower sequence number than the session's highest executed request is \
+         treated as already executed.",
+        "related to atomix PR#466; synthetic form";
     CachedReplyOfWrongSeq = "cached-reply-of-wrong-seq",
         "client-sessions-reads", "safety-linearizability", "easy",
-        "A retry of an older request gets the newest one's reply.",
+        "A retry of an older request gets the cached reply of the session's newest request.",
         "synthetic";
     EvictionOrderNondeterministic = "eviction-order-nondeterministic",
         "client-sessions-reads", "safety-agreement", "medium",
-        "Which session is evicted depends on the memory of the replica.",
+        "Each replica picks the session to evict by its own hash order, so replicas evict \
+         different sessions.",
         "Iggy PR#3023 (deterministic eviction rule); synthetic form";
     ReadBeforeRecoveryCommits = "read-before-recovery-commits",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "A new leader serves reads before what phase 1 reported is chosen and applied.",
+        "A new leader serves reads before the slots recovered in phase 1 are committed and \
+         applied.",
         "etcd #7331; tikv #9208/PR#9239";
     ReadIgnoresApplyLag = "read-ignores-apply-lag",
         "client-sessions-reads", "safety-linearizability", "easy",
-        "A confirmed read does not wait for what it must see to be applied.",
+        "A confirmed read is answered before the applied index has reached its read index.",
         "tikv / etcd ReadIndex rules; synthetic form";
     ReadIndexAfterConfirm = "read-index-after-confirm",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A read joins a confirmation round that began before it.",
+        "A read is confirmed by a heartbeat round that started before the read arrived.",
         "etcd #20418 / PR#21399";
     DefiniteFailOnStepdown = "definite-fail-on-stepdown",
         "client-sessions-reads", "safety-linearizability", "easy",
-        "A deposed leader refuses requests that are on their way.",
+        "A leader that steps down reports a definite failure for commands in flight, although \
+         they may still be chosen.",
         "consul #2893; Jepsen Redis-Raft (aborted reads)";
     SessionExpiryByLocalClock = "session-expiry-by-local-clock",
         "client-sessions-reads", "safety-agreement", "medium",
-        "A session expires by the replica's own clock.",
+        "Each replica expires idle sessions by its own clock.",
         "Raft thesis 6.3; copycat #232";
     ReplyForgottenOneTooEarly = "reply-forgotten-one-too-early",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "The reply of the first request that is not acknowledged is forgotten too, and a retry \
-         executed.",
+        "A session also drops the cached reply of its first unacknowledged request, so a retry of \
+         that request is executed again.",
         "synthetic";
     ForgottenRequestRunsAgain = "forgotten-request-runs-again",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A late copy of a request whose reply was acknowledged is executed again.",
+        "A late duplicate of a request whose reply the client has acknowledged is executed again.",
         "RaftOS #2 class; synthetic form";
     EvictedSessionReopened = "evicted-session-reopened",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A request of a session that was evicted opens it again, empty.",
+        "A request for an evicted session reopens that session with an empty reply cache.",
         "copycat PR#134";
     OneNonceOneSession = "one-nonce-one-session",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "Whoever waits with the nonce of a registration gets its session, whoever asked for it.",
-        "Synod itself, until 2026-12-18; found in the mix once clients chose the same nonces";
+        "A new session is given to any waiting client with the same nonce, even if another client \
+         registered it.",
+        "past bug of this engine; found by the default suite when clients used equal nonces";
     UnusedSessionEvicted = "unused-session-evicted",
         "client-sessions-reads", "liveness", "medium",
-        "A registration closes a session that its client had no time to use.",
-        "Synod itself, until 2026-12-22; found by one seed of 40,000 in the mix";
+        "A registration evicts a session before that session's client has had time to use it.",
+        "past bug of this engine; found by 1 of 40,000 seeds of the default suite";
     HungDiskKeepsLeader = "hung-disk-keeps-leader",
         "leader-election-leases", "liveness", "medium",
-        "A leader whose disk answers no more goes on leading, since its followers hear it.",
+        "A leader whose disk hangs keeps leading, because its heartbeats prevent an election.",
         "hashicorp/raft#503";
     AnswerOfAnyLeadership = "answer-of-any-leadership",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "The answer to a heartbeat of an earlier leadership counts for the present one.",
+        "A leader counts a reply to a heartbeat of its earlier ballot towards its current ballot.",
         "synthetic (model-written without knowledge of the checks)";
     LeaderTakesNoSnapshots = "leader-takes-no-snapshots",
         "snapshot-truncation-transfer", "liveness", "medium",
-        "A leader leaves snapshots to its followers, and its log grows for as long as it leads.",
+        "A leader takes no periodic snapshots, so its log grows for as long as it leads.",
         "synthetic (model-written without knowledge of the checks)";
     QuestionsPileUp = "questions-pile-up",
         "learner-apply", "liveness", "medium",
-        "Who lags asks again at the same pace however slow answers are, and once more for each copy of one.",
+        "A lagging replica never backs off its catch-up requests, and sends another request for \
+         each duplicate reply.",
         "past bug of this engine";
     HungWitnessCounts = "hung-witness-counts",
         "leader-election-leases", "liveness", "medium",
-        "A follower whose disk answers no more tells its leader that it is there, and keeps it in office.",
+        "A follower whose disk hangs keeps acknowledging heartbeats, which keeps in office a \
+         leader that cannot commit.",
         "past bug of this engine";
     TruncateBeforeSnapshotDurable = "truncate-before-snapshot-durable",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "The log is cut as soon as a snapshot is written, before it is synced.",
-        "ALICE (OSDI '14) class; camunda PR#4451 neighbourhood";
+        "The log is compacted as soon as a snapshot is written, before the snapshot's fsync.",
+        "ALICE (OSDI '14) class; related to camunda PR#4451";
     SnapshotPartsMixed = "snapshot-parts-mixed",
         "learner-apply", "safety-agreement", "hard",
-        "Parts of two snapshots are joined, and nobody looks at the checksum of the whole.",
+        "A replica joins chunks of two different snapshots and does not verify the checksum of \
+         the result.",
         "synthetic (cf. raft-rs snapshot chunks)";
     ForgottenSlotsAreEmpty = "forgotten-slots-are-empty",
         "phase1-recovery", "safety-agreement", "medium",
-        "A promise is given for slots that were forgotten behind a snapshot, as if nobody had voted there.",
+        "An acceptor promises a candidate that asks for compacted slots, and reports those slots \
+         as empty.",
         "synthetic (cf. hashicorp/raft log compaction, Paxos Made Live section 5.2)";
     SnapshotOmitsSessions = "snapshot-omits-sessions",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "A snapshot has the sessions without their replies, so a retry runs again.",
+        "A snapshot holds the sessions without their cached replies, so a retry is executed \
+         again.",
         "Raft thesis 6.3; synthetic form";
     LogCutThroughOpenVotes = "log-cut-through-open-votes",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "The log is cut behind a snapshot though votes for later slots lie before the cut.",
+        "Compaction deletes log segments that hold accepts for slots after the snapshot.",
         "synthetic (cf. phxpaxos checkpoint deletion)";
     AcceptIntoTruncatedSlot = "accept-into-truncated-slot",
         "phase2-pipelining", "panic", "easy",
-        "A late accept for a slot that was forgotten is looked up without a look at the bounds.",
+        "A late accept for a compacted slot is looked up without a bounds check, and the replica \
+         panics.",
         "etcd #1811; RedisLabs/raft #49 class";
     CorruptSnapshotMeansEmpty = "corrupt-snapshot-means-empty",
         "corruption-handling", "durability-loss", "medium",
-        "When no snapshot is whole the node begins with an empty state, and the log that was cut.",
+        "If no snapshot is intact, the replica starts from an empty state and replays its \
+         compacted log.",
         "NuRaft #185; FAST '17";
     LostVotesAreNone = "lost-votes-are-none",
         "phase1-recovery", "safety-agreement", "medium",
-        "A node whose log is damaged votes and promises at once, as if it had never voted.",
+        "A replica with a corrupt log promises and accepts at once, as if the lost accepts had \
+         never been made.",
         "FAST '18 (Protocol-Aware Recovery), section 2";
     DamagedSegmentGoesFirst = "damaged-segment-goes-first",
         "corruption-handling", "durability-loss", "hard",
-        "A segment that scrubbing finds damaged is removed before a snapshot stands for it.",
+        "A log segment that scrubbing finds corrupt is deleted before a snapshot covers it.",
         "synthetic (repair by deletion)";
     FetchedSnapshotDropped = "fetched-snapshot-dropped",
         "snapshot-truncation-transfer", "liveness", "medium",
-        "A snapshot that somebody is fetching is dropped as soon as there are two newer ones.",
+        "A snapshot that a peer is still fetching is dropped as soon as two newer snapshots \
+         exist.",
         "past bug of this engine";
     SnapshotRestartLoop = "snapshot-restart-loop",
         "snapshot-truncation-transfer", "liveness", "medium",
-        "The values that follow a snapshot are forgotten while it is fetched, so it takes another.",
+        "The values after a snapshot are compacted while a peer fetches it, so the peer then \
+         needs another snapshot.",
         "synthetic; the loop of hashicorp/raft #212, by another cause";
     ConflictAtSnapshotIndexLoop = "conflict-at-snapshot-index-loop",
         "snapshot-truncation-transfer", "liveness", "hard",
-        "A value that waited behind a hole outlives the snapshot that covers it, and holds up all \
-         that follows.",
-        "hashicorp/raft #697; in the form that it has without log matching";
+        "A value that was learned out of order is kept after an installed snapshot covers its \
+         slot, and blocks all later slots.",
+        "hashicorp/raft #697, adapted to a protocol without log matching";
     StartsWithoutAWord = "starts-without-a-word",
         "snapshot-truncation-transfer", "safety-agreement", "hard",
-        "Who starts from a snapshot that its log knows nothing of does not log that.",
+        "A replica that starts from a snapshot ahead of its log does not record that in the log, \
+         so superseded accepts can later pass for chosen.",
         "past bug of this engine";
     ReadNamesItsIndex = "read-names-its-index",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A read says that it does not see slots which it does: it names what it waited for, \
-         not what was applied.",
+        "The reply to a read reports the read index instead of the applied index, although the \
+         result reflects later slots.",
         "synthetic (model-written without knowledge of the checks)";
     ReadyBeforeLogReopens = "ready-before-log-reopens",
         "wal-fsync-recovery", "durability-loss", "hard",
-        "A node that comes back answers once its promise is durable, and the tail of its log perhaps is \
-         not.",
-        "Rebello et al., ATC '20 (what is read after a crash may be in memory alone); synthetic form";
+        "A restarted replica serves as soon as its promise is durable, although the tail of its \
+         log may not be durable yet.",
+        "Rebello et al., ATC '20 (data read after a crash may be only in the page cache); \
+         synthetic form";
     ChecksumExcludesPosition = "checksum-excludes-position",
         "wal-fsync-recovery", "durability-loss", "hard",
-        "A log sector that went to another place counts as if it were at home, and what was there is not missed.",
+        "Recovery accepts a log sector that was written to the wrong position, and does not \
+         notice that it overwrote another sector.",
         "TigerBeetle PR#2677, PR#2711 (misdirected writes)";
     SlowDisksDeposeLeaders = "slow-disks-depose-leaders",
         "timers-liveness", "liveness", "medium",
-        "A leader whose disk is slow hands over, though no other disk is faster: nobody leads long enough for a \
-         vote to become durable.",
+        "A leader with a slow disk resigns although no other disk is faster, so no leader lasts \
+         long enough for an accept to become durable.",
         "synthetic (found by a model in this engine's source)";
     SlowPromiseNotAwaited = "slow-promise-not-awaited",
         "timers-liveness", "liveness", "medium",
-        "A candidate begins anew at a higher ballot when its patience ends, however long promises take on their \
-         disks.",
+        "A candidate starts over at a higher ballot at each election timeout, even if the \
+         promises are only waiting for slow disks.",
         "past bug of this engine";
     ShortLivesPileUp = "short-lives-pile-up",
         "wal-fsync-recovery", "liveness", "medium",
-        "Segments of starts that came to no end are kept until one does: the disk may be full before that.",
+        "Each start that crashes early leaves a log segment until a start completes, so a crash \
+         loop can fill the disk.",
         "past bug of this engine";
     OverruledVotesPileUp = "overruled-votes-pile-up",
         "snapshot-truncation-transfer", "liveness", "hard",
-        "Votes that each ballot casts anew stay in the log until something is chosen: the disk may be full before that.",
+        "Accepts that a higher ballot has superseded stay in the log until a slot is chosen, so \
+         repeated elections can fill the disk.",
         "past bug of this engine";
     AbandonedSnapshotStays = "abandoned-snapshot-stays",
         "snapshot-truncation-transfer", "resource-leak", "medium",
-        "The file of a snapshot that failed, or that a newer one replaced, is removed at the next start alone.",
-        "synthetic (a disk that fills for nothing)";
+        "The file of a failed or superseded snapshot is not deleted until the next restart.",
+        "synthetic (disk space leak)";
     FailedSnapshotDropped = "failed-snapshot-dropped",
         "snapshot-truncation-transfer", "liveness", "medium",
-        "A snapshot that could not be written is given up, and whoever waits for it is not told.",
-        "synthetic (an error path that ends in silence)";
+        "A snapshot whose write failed is not retried, and the replica waits for it for ever.",
+        "synthetic (swallowed error)";
     LogCutBehindNewest = "log-cut-behind-newest",
         "wal-fsync-recovery", "durability-loss", "medium",
-        "Two snapshots are kept, and the log behind the newer one alone.",
-        "synthetic (redundancy that is none)";
+        "Two snapshots are kept but the log is compacted up to the newer, so the older snapshot \
+         is useless as a fallback.",
+        "synthetic (ineffective redundancy)";
     GoodReadCancelsRetry = "good-read-cancels-retry",
         "wal-fsync-recovery", "liveness", "medium",
-        "While a node boots, a read that goes well ends the wait after which a failed one is repeated.",
-        "synthetic (a wait that is forgotten)";
+        "During startup, a successful read cancels the retry timer of a read that failed.",
+        "synthetic (lost timer)";
     RepairDeposesNobody = "repair-deposes-nobody",
         "timers-liveness", "liveness", "hard",
-        "A node that has lost votes waits for a new leader and asks for none, so under a \
-         stable one it never votes again.",
+        "A replica with a corrupt log waits for a new leader but does not force an election, so \
+         under a stable leader it never accepts again.",
         "synthetic (model-written without knowledge of the checks)";
     RepairEndsOneEarly = "repair-ends-one-early",
         "corruption-handling", "safety-agreement", "hard",
-        "A node that lost votes is a witness again when it knows all but the last slot that was reported.",
-        "synthetic (an off by one)";
+        "A replica with a corrupt log rejoins quorums when it has learned all but the last of the \
+         slots that the repair requires.",
+        "synthetic (off-by-one error)";
     OldestSessionEvicted = "oldest-session-evicted",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "The session that was opened first is evicted, however busy it is, not the one that \
-         is idle longest.",
+        "The session that was opened first is evicted, instead of the least recently used \
+         session.",
         "synthetic (model-written without knowledge of the checks)";
     UnknownSessionIsGone = "unknown-session-is-gone",
         "client-sessions-reads", "liveness", "medium",
-        "A replica that has not applied a registration yet tells the client that its session is gone.",
+        "A replica that has not applied a registration yet tells the client that its session is \
+         gone.",
         "synthetic (model-written without knowledge of the checks)";
     SnapshotForgetsWhoAsked = "snapshot-forgets-who-asked",
         "client-sessions-reads", "safety-agreement", "hard",
-        "A snapshot does not say who asked for a session that is not used yet, so a repeated \
-         registration opens another one where it was loaded.",
+        "A snapshot omits the registration of each unused session, so a replica that loaded it \
+         opens a second session for a repeated registration.",
         "synthetic (model-written without knowledge of the checks)";
     IncarnationNotKept = "incarnation-not-kept",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "The number of a boot is counted up in memory, and the old one written: all boots have the same.",
+        "The incarnation number is incremented in memory but the old number is written, so every \
+         start has the same incarnation.",
         "synthetic (cf. cockroach node liveness epochs)";
     RepairedByTheSameLeader = "repaired-by-the-same-leader",
         "phase1-recovery", "safety-agreement", "hard",
-        "A node that has lost votes is repaired by a leader whose quorum may have counted on them.",
+        "A replica with a corrupt log ends its repair under a leader whose quorum may have relied \
+         on the lost accepts.",
         "synthetic (cf. FAST '18)";
     InstallOlderSnapshot = "install-older-snapshot",
         "snapshot-truncation-transfer", "safety-linearizability", "easy",
-        "A replica goes on from a snapshot that has become durable though it has applied more since.",
+        "A replica installs a snapshot that has become durable although it has applied later \
+         slots, and so rolls back its state.",
         "redisraft PR#45; RedisLabs/raft #49";
     FuzzySnapshot = "fuzzy-snapshot",
         "snapshot-truncation-transfer", "safety-agreement", "medium",
-        "A snapshot is named after the slot at which it was begun, and has the state at its end.",
+        "A snapshot is labelled with an index that is one slot lower than the state that it \
+         holds.",
         "nebula #3710";
     UnfrozenSnapshot = "unfrozen-snapshot",
         "snapshot-truncation-transfer", "safety-agreement", "medium",
-        "A snapshot that takes many steps to write is of the state as it goes on, and of no moment.",
+        "A snapshot that takes several steps to write reads the live state machine, so it mixes \
+         states from different times.",
         "synthetic (cf. nebula #3710)";
     LeaderBelowTruncationStays = "leader-below-truncation-stays",
         "timers-liveness", "liveness", "medium",
-        "A leader that lacks what others know to be chosen neither fetches it nor steps down.",
+        "A leader that lacks slots which its peers have committed neither fetches them nor steps \
+         down.",
         "TigerBeetle PR#561";
     CrashMidInstall = "crash-mid-install",
         "snapshot-truncation-transfer", "safety-agreement", "medium",
-        "The log says what a fetched snapshot brings to be chosen before the snapshot is durable.",
+        "A replica logs the commit index of a fetched snapshot before the snapshot is durable.",
         "tikv #12618, #12470";
     GapBelowTruncationIgnored = "gap-below-truncation-ignored",
         "snapshot-truncation-transfer", "liveness", "easy",
-        "Who asks for slots that were forgotten gets no answer.",
+        "A catch-up request for compacted slots gets no reply instead of a snapshot.",
         "camunda PR#4451; hashicorp/raft #212";
     InstallResetsPromise = "install-resets-promise",
         "snapshot-truncation-transfer", "safety-agreement", "hard",
-        "Whoever installs a snapshot forgets what it has promised, until the next boot.",
+        "Installing a snapshot resets the replica's promise and accepts in memory, until the next \
+         restart.",
         "synthetic (cf. tikv #8381)";
     RetryThoughtUnderWay = "retry-thought-under-way",
         "client-sessions-reads", "liveness", "hard",
-        "A request that was taken in at an earlier leadership of this node is thought under way \
-         for ever.",
+        "A re-elected leader ignores the retries of a request that it admitted at an earlier \
+         ballot, as if the request were still in flight.",
         "atomix PR#466 (pending command after a change of leader)";
     RefusedCommandStaysQueued = "refused-command-stays-queued",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "Commands that are refused at a step-down are proposed when the node leads again.",
+        "Commands that a leader refuses when it steps down stay queued, and are proposed when it \
+         leads again.",
         "Jepsen Redis-Raft (aborted reads); d-engine #64";
     BusyRequestStaysOnDesk = "busy-request-stays-on-desk",
         "client-sessions-reads", "liveness", "medium",
-        "A request that found the queue full is thought under way when it comes again.",
+        "A request that is refused because the queue is full still counts as pending, so its \
+         retries are ignored.",
         "synthetic";
     ReadAcksOfEarlierRound = "read-acks-of-earlier-round",
         "client-sessions-reads", "safety-linearizability", "medium",
-        "The answers to earlier confirmation rounds count for later ones.",
+        "The acknowledgements of a heartbeat round are not cleared, so they also confirm the \
+         reads of later rounds.",
         "etcd #20418; d-engine #381";
     ReadConfirmedByOnePeerTwice = "read-confirmed-by-one-peer-twice",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A peer that answers a confirmation round twice counts twice.",
+        "A peer that acknowledges a heartbeat round twice counts twice towards the quorum that \
+         confirms reads.",
         "synthetic";
     ReadConfirmedByLateAnswer = "read-confirmed-by-late-answer",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A late answer to an earlier confirmation round counts for the present one.",
+        "A late acknowledgement of an earlier heartbeat round counts towards confirming the reads \
+         of the current round.",
         "etcd #20418 (heartbeat responses left in flight)";
     ReadLeaseFromAckReceipt = "read-lease-from-ack-receipt",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A leader whom a quorum answered within a follower's patience, counted from when the \
-         answers came, confirms no read.",
+        "A leader serves reads without a heartbeat round while it holds a lease, but measures \
+         that lease from when the acknowledgements arrived.",
         "yugabyte #16 (correct rule); sofa-jraft PR#26";
     RecoveredEndOffByOne = "recovered-end-off-by-one",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "A new leader serves reads before the last slot that phase 1 reported is chosen.",
+        "A new leader serves reads before the last slot recovered in phase 1 is committed.",
         "redisraft PR#22 class; synthetic form";
     ReadsSurviveStepDown = "reads-survive-step-down",
         "client-sessions-reads", "safety-linearizability", "hard",
-        "Reads that wait at a step-down are answered when the node leads again, as if they were \
-         confirmed.",
+        "Reads that are pending when a leader steps down are answered when it leads again, as if \
+         they had been confirmed.",
         "tikv PR#4688 (pending reads not cleared)";
     NoAcceptRetransmit = "no-accept-retransmit",
         "timers-liveness", "liveness", "easy",
-        "Accepts are never sent again.",
+        "A leader never retransmits an accept.",
         "omnipaxos PR#85";
     BackoffNeverResets = "backoff-never-resets",
         "timers-liveness", "liveness", "medium",
-        "The election backoff grows almost without bound, and no leader ends it.",
+        "The election backoff grows almost without bound, and is not reset when a leader is \
+         elected.",
         "synthetic";
     TimerResetByDeposedLeader = "timer-reset-by-deposed-leader",
         "timers-liveness", "liveness", "hard",
-        "A deposed leader does not mind refusals, and its heartbeats calm its followers.",
+        "A deposed leader ignores rejects, and its heartbeats keep resetting the followers' \
+         election timers.",
         "cockroach #142994";
     Phase1ReplyLostNoRetry = "phase1-reply-lost-no-retry",
         "timers-liveness", "liveness", "easy",
-        "Prepares are never sent again, and a candidate waits for the promises for ever.",
+        "A candidate never retransmits a prepare, and waits for the promises for ever.",
         "omnipaxos PR#85 (#68)";
     CatchupSourceNeverRotates = "catchup-source-never-rotates",
         "timers-liveness", "liveness", "easy",
-        "A lagging replica asks only the peer that it asked first.",
+        "A lagging replica keeps asking the same peer for catch-up, even if that peer never \
+         replies.",
         "Iggy PR#4073";
     WindowSlotLeak = "window-slot-leak",
         "timers-liveness", "liveness", "hard",
-        "Places in the window are lost at each step-down.",
+        "Each time that a leader steps down, its window shrinks by the number of proposals in \
+         flight.",
         "atomix PR#466 class; synthetic form";
     DuelingFixedTimeout = "dueling-fixed-timeout",
         "timers-liveness", "liveness", "medium",
-        "The election timeout is not drawn and does not grow.",
+        "The election timeout is fixed, without randomness or backoff.",
         "openraft PR#1838 class; synthetic form";
     RetransmitToFirstLaggard = "retransmit-to-first-laggard",
         "timers-liveness", "liveness", "medium",
-        "An accept is sent again only to the first peer that has not voted.",
+        "An accept is retransmitted only to the first peer that has not acknowledged it.",
         "omnipaxos PR#85 class; synthetic form";
     OverdueIsLost = "overdue-is-lost",
         "timers-liveness", "liveness", "medium",
-        "Each value that is overdue is sent again, though it only waits on a link that is full.",
+        "Every overdue accept is retransmitted, even if it is only queued on a saturated link.",
         "past bug of this engine; congestion collapse, RFC 896";
     SilentUntilSynced = "silent-until-synced",
         "timers-liveness", "liveness", "hard",
-        "A follower that gets values, and no heartbeat, says nothing before its votes are durable.",
+        "A follower that receives accepts but no heartbeats sends no reply until its accepts are \
+         durable, so the leader thinks that it has lost its quorum.",
         "past bug of this engine";
     CorruptPromiseIsFreshStart = "corrupt-promise-is-fresh-start",
         "corruption-handling", "safety-agreement", "medium",
-        "When no copy of the promise is intact, the node starts as if it had promised nothing.",
+        "If no copy of the promise is intact, the replica starts as if it had never promised.",
         "Chandra et al., PODC '07; atlasdb #1508";
     BitrotTailTakenAsTorn = "bitrot-tail-taken-as-torn",
         "corruption-handling", "safety-agreement", "hard",
-        "A damaged last group is taken for a torn one and cut.",
+        "Recovery treats corruption in the last log write as a torn write, and truncates it.",
         "Alagappan et al., FAST '18";
     FrameChecksumUnverified = "frame-checksum-unverified",
         "corruption-handling", "safety-agreement", "medium",
-        "The checksum of a catch-up reply is not looked at.",
+        "The checksum of a catch-up reply is not verified.",
         "Apache Iggy PR#3824";
     RedundantCopiesOneWrite = "redundant-copies-one-write",
         "corruption-handling", "panic", "medium",
-        "The promise has one copy in one file, so one fault destroys all that is known of it.",
+        "The promise is stored in a single copy, so a single disk fault destroys it.",
         "TigerBeetle's superblock copies; synthetic form";
     FaultyEntrySaysAbsent = "faulty-entry-says-absent",
         "corruption-handling", "safety-agreement", "medium",
-        "A damaged group is left out, and what follows it counts: its votes are reported as never \
-         cast.",
+        "Recovery skips a corrupt log write and continues after it, so its accepts are reported \
+         as never made.",
         "Alagappan et al., FAST '18; TigerBeetle PR#618";
     OverruledVotesAreLeft = "overruled-votes-are-left",
         "corruption-handling", "safety-agreement", "hard",
-        "What is left of a damaged log counts, though what is lost of it may have overruled it.",
+        "Repair trusts the accepts that survive in a corrupt log, although a lost record may have \
+         superseded them.",
         "synthetic (cf. Alagappan et al., FAST '18)";
     OpenVotesGoWithTheLog = "open-votes-go-with-the-log",
         "corruption-handling", "durability-loss", "hard",
-        "Votes that are left of a damaged log are not written into the one that takes its place.",
+        "Repair does not copy the surviving uncommitted accepts from a corrupt log to the log \
+         that replaces it.",
         "synthetic (repair by deletion)";
     AmnesiacRejoinsAsVoter = "amnesiac-rejoins-as-voter",
         "corruption-handling", "safety-agreement", "medium",
-        "A node whose disk comes back empty starts as if it had never run.",
+        "A replica that has lost its disk starts as if it had never run, and rejoins quorums.",
         "Michael et al., DISC '17; Chandra et al., PODC '07; atlasdb #1504";
     RepairFromUndecidedCopy = "repair-from-undecided-copy",
         "corruption-handling", "safety-agreement", "medium",
-        "A catch-up request is answered with votes where the answerer does not know what is \
-         chosen.",
+        "A catch-up reply continues past the commit index with values that are only accepted, and \
+         presents them as chosen.",
         "Alagappan et al., FAST '18 (protocol-unaware repair)";
     CorruptEntryForwarded = "corrupt-entry-forwarded",
         "corruption-handling", "safety-agreement", "medium",
-        "The checksum of a log sector is not looked at, so what is rotten is voted for and passed \
-         on.",
+        "The checksum of a log sector is not verified, so a corrupt value is treated as accepted \
+         and passed to peers.",
         "Ganesan et al., FAST '17 (corruption propagation)";
     CommitAssertOnRegressedPeer = "commit-assert-on-regressed-peer",
         "corruption-handling", "panic", "easy",
-        "A node that comes back panics when more is chosen than its log holds.",
+        "A restarted replica panics if the leader's commit index is beyond the end of its log.",
         "etcd #10166; Iggy PR#3092";
 }
