@@ -143,22 +143,22 @@ impl Outbox {
     /// Returns how long writes have been pending without any becoming durable. Only calls of this
     /// method sample the state. `more` says that a write outside the outbox is pending too.
     pub fn owed_for(&mut self, now: Mono, more: bool) -> Span {
-        let owes = more || self.durable < self.appended || !self.after_promise.is_empty();
+        let is_pending = more || self.durable < self.appended || !self.after_promise.is_empty();
         let (durable, last) = ((self.durable, self.promise), self.appended);
-        let same = |debt: &Debt| owes && debt.durable == durable;
-        let debt = self.owing.0.filter(same).unwrap_or(Debt {
+        let same = |stall: &Debt| is_pending && stall.durable == durable;
+        let stall = self.owing.0.filter(same).unwrap_or(Debt {
             durable,
             since: now,
             last,
         });
-        self.owing.0 = owes.then_some(debt);
-        now - debt.since
+        self.owing.0 = is_pending.then_some(stall);
+        now - stall.since
     }
 
     /// The slots of the unsynced accepts that were made after the current disk stall was first
     /// observed.
     pub fn cast_meanwhile(&self) -> impl Iterator<Item = Slot> {
-        let last = self.owing.0.map(|debt| debt.last);
+        let last = self.owing.0.map(|stall| stall.last);
         let later = move |(lsn, _): &&(Lsn, Ack)| last.is_some_and(|last| *lsn > last);
         self.acks.iter().filter(later).map(|(_, ack)| ack.slot)
     }
@@ -166,7 +166,7 @@ impl Outbox {
     /// Queues an action until the promise of `ballot` is durable. A retransmission replaces the
     /// queued action. Actions for lower ballots are dropped, because the new promise supersedes
     /// them.
-    pub fn after_promise<P: Probe>(&mut self, ballot: Ballot, what: AfterPromise, probe: &mut P) {
+    pub fn after_promise<P: Probe>(&mut self, ballot: Ballot, action: AfterPromise, probe: &mut P) {
         contract!(
             probe,
             AwaitedPromiseIsNotDurable,
@@ -187,10 +187,10 @@ impl Outbox {
         let place = self
             .after_promise
             .iter_mut()
-            .find(|(held, old)| *held == ballot && old.is_again(&what));
+            .find(|(held, old)| *held == ballot && old.is_again(&action));
         match place {
-            Some((_, old)) => *old = what,
-            None => self.after_promise.push_back((ballot, what)),
+            Some((_, old)) => *old = action,
+            None => self.after_promise.push_back((ballot, action)),
         }
     }
 
@@ -230,9 +230,9 @@ impl Outbox {
         );
         self.promise = self.promise.max(ballot);
         let mut ready = Vec::new();
-        self.after_promise.retain(|(wanted, what)| {
+        self.after_promise.retain(|(wanted, action)| {
             if *wanted == ballot {
-                ready.push(what.clone());
+                ready.push(action.clone());
             }
             *wanted > ballot
         });
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_a_promise_goes_on_with_just_that_one() {
+    fn action_is_released_only_by_its_own_ballot() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         outbox.after_promise(HIGH, AfterPromise::Campaign, &mut probe);
         assert!(outbox.on_promise_durable(LOW, &mut probe).is_empty());
@@ -331,11 +331,14 @@ mod tests {
         let mut outbox = Outbox::default();
         outbox.after_promise(LOW, AfterPromise::Campaign, &mut probe);
         assert!(outbox.on_promise_durable(HIGH, &mut probe).is_empty());
-        assert!(outbox.is_empty(), "it came too late");
+        assert!(
+            outbox.is_empty(),
+            "the action for the lower ballot is dropped"
+        );
     }
 
     #[test]
-    fn what_comes_again_waits_once() {
+    fn retransmitted_action_is_queued_once() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         for slot in [0, 0, 1].map(Slot) {
             let (from, value) = (NodeId(1), Value::noop());
@@ -350,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn records_and_what_lacks_a_promise_make_the_backlog() {
+    fn backlog_counts_records_and_actions() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         let lsn = outbox.append();
         outbox.after_promise(LOW, AfterPromise::Campaign, &mut probe);
@@ -361,13 +364,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract AwaitedPromiseIsNotDurable")]
-    fn waiting_for_a_durable_promise_breaks_a_contract() {
+    fn waiting_for_a_durable_promise_fails_an_assertion() {
         Outbox::new(HIGH).after_promise(LOW, AfterPromise::Campaign, &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurablePromiseReleasesActions")]
-    fn waiting_on_when_a_promise_is_durable_breaks_a_contract() {
+    fn action_left_after_its_promise_is_durable_fails_an_assertion() {
         let mut outbox = Outbox {
             after_promise: [(LOW, AfterPromise::Campaign)].into(),
             ..Outbox::new(LOW)
@@ -376,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_hangs_does_not_fill_memory_with_campaigns() {
+    fn hung_disk_queues_one_campaign_and_reports_the_stall() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         for ballot in [LOW, HIGH] {
             outbox.after_promise(ballot, AfterPromise::Campaign, &mut probe);
@@ -396,25 +399,25 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract AckWaitsForItsRecord")]
-    fn waiting_for_a_record_that_is_not_appended_breaks_a_contract() {
+    fn waiting_for_an_unappended_record_fails_an_assertion() {
         Outbox::default().after_record(Lsn(1), ACK, &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurablePromisesIncrease")]
-    fn a_durable_promise_that_falls_breaks_its_contract() {
+    fn falling_durable_promise_fails_an_assertion() {
         Outbox::new(HIGH).on_promise_durable(LOW, &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurableRecordWasAppended")]
-    fn durability_of_nothing_breaks_a_contract() {
+    fn durable_record_that_was_never_appended_fails_an_assertion() {
         Outbox::default().on_durable(Lsn(1), &mut Vec::new(), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurabilityMonotonic")]
-    fn durability_that_falls_breaks_its_contract() {
+    fn falling_durable_record_fails_an_assertion() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         outbox.append();
         outbox.append();

@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_two_sets_that_decide_share_a_member_and_of_two_sides_of_an_odd_cluster_one_does() {
+    fn disjoint_sets_are_never_both_quorums() {
         for nodes in 1..=6 {
             let quorum = Quorum::majority(nodes);
             let all = (1 << nodes) - 1;
@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_do_not_count() {
+    fn non_members_do_not_count() {
         let quorum = Quorum::majority(3);
         assert!(!quorum.is_reached([0, 3, 4].map(NodeId).into_iter().collect()));
         assert!(quorum.is_reached([0, 2].map(NodeId).into_iter().collect()));

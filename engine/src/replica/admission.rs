@@ -43,14 +43,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_is_kept_for_its_time_and_not_for_long_after() {
+    fn session_is_protected_until_its_grace_period_ends() {
         let (mut admission, grace) = (Admission::default(), Span(100));
         let mut keeps =
             |opened, applied, now| admission.keeps(Slot(opened), Slot(applied), Mono(now), grace);
-        assert!(keeps(5, 9, 1000), "nobody knows how old it is");
+        assert!(keeps(5, 9, 1000), "the session's age is unknown");
         assert!(keeps(5, 20, 1099));
-        assert!(!keeps(5, 20, 1100), "it was open at 1000");
-        assert!(keeps(9, 20, 1100), "it was not");
+        assert!(!keeps(5, 20, 1100), "the session existed at time 1000");
+        assert!(keeps(9, 20, 1100), "the session was opened after time 1000");
         assert!(keeps(9, 30, 1199));
         assert!(!keeps(9, 30, 1200));
     }

@@ -20,8 +20,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if !self.bug_leader_below_truncation_stays()
             && let Some(source) = self.librarian.ask(now, peers.clone(), &mut self.probe)
         {
-            let question = self.snapshots.question(from, peers.count());
-            fx.sends.push((To::One(source), question));
+            let request = self.snapshots.question(from, peers.count());
+            fx.sends.push((To::One(source), request));
         }
         let target = self.librarian.target();
         contract!(
@@ -79,22 +79,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let below = self.learner.chosen_below();
-        let brought = values.len();
-        let mut slot = self.bug_late_catch_up_reply_shifted(first, brought);
+        let count = values.len();
+        let mut slot = self.bug_late_catch_up_reply_shifted(first, count);
         for value in values {
             self.learn(now, slot, value, fx);
             slot = slot.next();
         }
-        self.had_room_for(brought);
-        let awaited = self.librarian.awaits(from, first);
-        if awaited {
+        self.had_room_for(count);
+        let was_requested = self.librarian.awaits(from, first);
+        if was_requested {
             self.librarian.measure(now);
         }
         self.advance(now, fx);
         // A duplicate reply must not trigger a request, because the next request is already in
         // flight.
-        let news = awaited || self.learner.chosen_below() > below;
-        if self.flip(Bug::QuestionsPileUp, news, true) {
+        let is_new = was_requested || self.learner.chosen_below() > below;
+        if self.flip(Bug::QuestionsPileUp, is_new, true) {
             self.librarian.answered(from, chosen_below > slot);
         }
         self.fetch(now, fx);

@@ -22,12 +22,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     pub(super) fn commit(
         &mut self,
         now: Mono,
-        teller: NodeId,
+        leader: NodeId,
         ballot: Ballot,
         below: Slot,
         fx: &mut Effects,
     ) {
-        self.librarian.hear_of(below, teller);
+        self.librarian.hear_of(below, leader);
         let from = self.learner.chosen_below();
         if below <= from {
             self.bug_commit_index_regresses(below);
@@ -140,15 +140,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             );
         }
         let below = self.learner.chosen_below();
-        let held = [self.executor.applied_below(), self.librarian.end()];
+        let ends = [self.executor.applied_below(), self.librarian.end()];
         contract!(
             self.probe,
             AppliedIndexMatchesCommitIndex,
-            held == [below; 2],
+            ends == [below; 2],
             "the commit index {below}, the applied index {} and the end of the chosen log {} are \
              not all equal",
-            held[0],
-            held[1]
+            ends[0],
+            ends[1]
         );
         if below >= self.looked_at.1 {
             self.looked_at = (Ballot::ZERO, Slot(0));
@@ -206,7 +206,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if (origin.node, origin.incarnation) == (self.config.node, self.incarnation) {
             return self.answer(key, ended, fx);
         }
-        // Another replica or an earlier incarnation took this registration, so no client waits here.
+        // Another replica or an earlier incarnation took this registration, so no client waits
+        // here.
         self.bug_one_nonce_one_session(key, ended, fx);
     }
 }

@@ -21,8 +21,8 @@ pub const LEAP_MAX: u64 = 1 << 32;
 /// commit index, and a page of a promise ends before such an accept.
 pub const SPAN_MAX: u64 = 1 << 20;
 
-/// Ends a page of a promise before its first accept that is more than [`SPAN_MAX`] slots above `base`,
-/// and returns that slot as the start of the next page.
+/// Ends a page of a promise before its first accept that is more than [`SPAN_MAX`] slots above
+/// `base`, and returns that slot as the start of the next page.
 ///
 /// An acceptor can hold such an accept because its commit index fell back at a restart, or because
 /// release 0.1.0 wrote its log.

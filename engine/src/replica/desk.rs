@@ -51,8 +51,10 @@ impl Desk {
 
     /// The number of pending registrations that were admitted at `ballot`.
     pub(super) fn registrations(&self, ballot: Ballot) -> usize {
-        let is_one = |id| matches!(id, RequestId::Nonce(_));
-        self.taken_in(ballot).filter(|id| is_one(*id)).count()
+        let is_registration = |id| matches!(id, RequestId::Nonce(_));
+        self.taken_in(ballot)
+            .filter(|id| is_registration(*id))
+            .count()
     }
 
     /// The sessions of the pending commands that were admitted at `ballot`.
@@ -66,26 +68,27 @@ impl Desk {
 
     fn taken_in(&self, ballot: Ballot) -> impl Iterator<Item = RequestId> {
         let waiting = self.waiting.iter();
-        let taken_in = waiting.filter(move |(_, (_, taken))| *taken == ballot);
+        let taken_in = waiting.filter(move |(_, (_, admitted_at))| *admitted_at == ballot);
         taken_in.map(|(key, _)| key.id)
     }
 
     /// The number of distinct ballots at which the pending requests were admitted.
     pub(super) fn leaderships(&self) -> usize {
-        let ballots = self.waiting.values().map(|(_, taken)| *taken);
+        let ballots = self.waiting.values().map(|(_, admitted_at)| *admitted_at);
         ballots.collect::<BTreeSet<_>>().len()
     }
 
     /// Drops the requests admitted before `ballot`. Their clients have long since retried
     /// elsewhere.
     pub(super) fn forget_before(&mut self, ballot: Ballot) {
-        self.waiting.retain(|_, (_, taken)| *taken >= ballot);
+        self.waiting
+            .retain(|_, (_, admitted_at)| *admitted_at >= ballot);
     }
 
     /// Adds a request. If it was already pending, returns the ballot that admitted it before.
     pub(super) fn wait(&mut self, key: Key, from: ClientAddr, ballot: Ballot) -> Option<Ballot> {
         let old = self.waiting.insert(key, (from, ballot));
-        old.map(|(_, taken)| taken)
+        old.map(|(_, admitted_at)| admitted_at)
     }
 }
 

@@ -52,9 +52,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Handles corruption that a snapshot of all slots below `below` will make obsolete.
     pub(crate) fn on_damage(&mut self, below: Slot, fx: &mut Effects) {
         // A snapshot that is already being saved may depend on the corrupt file.
-        let late = self.is_saving();
+        let was_saving = self.is_saving();
         self.take_snapshot(fx);
-        if late || self.awaited().unwrap_or_default() < below {
+        if was_saving || self.awaited().unwrap_or_default() < below {
             self.snapshots.wanted = self.snapshots.wanted.max(Some(below));
         }
     }
@@ -87,8 +87,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// state.
     pub(super) fn write_down(&mut self, fx: &mut Effects) {
         self.bug_unfrozen_snapshot();
-        let most = self.config.message_bytes as usize;
-        let Some(frozen) = self.frozen.take_if(|frozen| frozen.write(most)) else {
+        let max_bytes = self.config.message_bytes as usize;
+        let Some(frozen) = self.frozen.take_if(|frozen| frozen.write(max_bytes)) else {
             return;
         };
         let snapshot = frozen.snapshot();
@@ -204,8 +204,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// Sends the chunk at offset `at` of the snapshot of all slots below `below`. If that snapshot
     /// is gone, offers the newest instead.
     pub(super) fn send_snapshot(&mut self, to: NodeId, below: Slot, at: u64, fx: &mut Effects) {
-        let begun = |held: &Held| held.name.below == below && at < held.name.length;
-        match self.snapshots.durable.iter().position(begun) {
+        let partial = |held: &Held| held.name.below == below && at < held.name.length;
+        match self.snapshots.durable.iter().position(partial) {
             Some(held) => self.send_part(to, held, at, fx),
             None => self.offer_snapshot(to, fx),
         }
@@ -220,9 +220,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     fn send_part(&mut self, to: NodeId, held: usize, at: u64, fx: &mut Effects) {
         let held = &mut self.snapshots.durable[held];
-        let first = usize::try_from(at).expect("it is below the length of what is in memory");
-        let most = self.config.message_bytes as usize;
-        let bytes = held.lend(first, most, &mut self.probe);
+        let first = usize::try_from(at).expect("the offset is within a snapshot in memory");
+        let max_bytes = self.config.message_bytes as usize;
+        let bytes = held.lend(first, max_bytes, &mut self.probe);
         let Name { below, length, sum } = held.name;
         let part = Message::SnapshotPart {
             below,
@@ -257,7 +257,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// snapshot.
     #[expect(
         clippy::too_many_arguments,
-        reason = "the fields of a part, taken apart by the caller"
+        reason = "the arguments are the fields of the message"
     )]
     pub(super) fn on_snapshot_part(
         &mut self,
@@ -273,69 +273,69 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         // Ignore the chunk while another snapshot is in progress, if that snapshot is ahead of the
         // commit index, ends a repair (it must be the newest at that time), or has to free disk
         // space first.
-        let later =
+        let takes_precedence =
             |awaited: Slot| self.lost.is_some() || self.is_low_on_space() || awaited > chosen;
-        if below <= chosen || self.awaited().is_some_and(later) {
+        if below <= chosen || self.awaited().is_some_and(takes_precedence) {
             return;
         }
         let name = Name { below, length, sum };
         let peers = self.config.peers().count();
         let download = &mut self.snapshots.download;
         let other = download.as_ref().filter(|known| known.name != name);
-        let in_vain = other.is_some_and(|known| known.is_in_vain(peers));
+        let is_stalled = other.is_some_and(|known| known.is_in_vain(peers));
         let is_other = other.is_some();
         if self.probe.flip(Bug::SnapshotPartsMixed, is_other, false) {
             // The first chunk of another snapshot means that the sender lacks the snapshot being
             // downloaded. Only the current source is believed. Once the download has stalled,
             // possibly because replies arrive after the source has changed, any peer is believed.
-            if at > 0 || (!in_vain && self.librarian.source() != Some(from)) {
+            if at > 0 || (!is_stalled && self.librarian.source() != Some(from)) {
                 return;
             }
-            if !in_vain {
+            if !is_stalled {
                 self.librarian.pass_on(now);
                 return self.fetch(now, fx);
             }
             // The peers may have been unreachable. Ask this peer for the rest before giving up.
-            if let Some(begun) = download.as_mut().filter(|begun| !begun.is_last_chance) {
-                (begun.asked, begun.is_last_chance) = (0, true);
-                let more = self.snapshots.question(chosen, peers);
-                return fx.sends.push((To::One(from), more));
+            if let Some(partial) = download.as_mut().filter(|partial| !partial.is_last_chance) {
+                (partial.asked, partial.is_last_chance) = (0, true);
+                let request = self.snapshots.question(chosen, peers);
+                return fx.sends.push((To::One(from), request));
             }
             *download = None;
         }
-        let begun = download.get_or_insert_with(|| Download {
+        let partial = download.get_or_insert_with(|| Download {
             name,
             bytes: Vec::new(),
             by: Some(from),
             asked: 0,
             is_last_chance: false,
         });
-        if at != begun.bytes.len() as u64 {
+        if at != partial.bytes.len() as u64 {
             // A plain catch-up request was answered with the same snapshot, so resume the download.
-            if at == 0 && begun.is_in_vain(peers) {
-                begun.asked = 0;
-                let more = self.snapshots.question(chosen, peers);
-                fx.sends.push((To::One(from), more));
+            if at == 0 && partial.is_in_vain(peers) {
+                partial.asked = 0;
+                let request = self.snapshots.question(chosen, peers);
+                fx.sends.push((To::One(from), request));
             }
             return;
         }
-        (begun.asked, begun.is_last_chance) = (0, false);
-        begun.bytes.extend_from_slice(bytes);
-        if begun.by.replace(from) != Some(from) {
+        (partial.asked, partial.is_last_chance) = (0, false);
+        partial.bytes.extend_from_slice(bytes);
+        if partial.by.replace(from) != Some(from) {
             self.probe.fact(|| Fact::Resumed);
         }
         self.librarian.stay(from, now);
-        if (begun.bytes.len() as u64) < length {
-            let more = self.snapshots.question(chosen, peers);
-            fx.sends.push((To::One(from), more));
+        if (partial.bytes.len() as u64) < length {
+            let request = self.snapshots.question(chosen, peers);
+            fx.sends.push((To::One(from), request));
             let (of, bytes) = (name, bytes.clone());
             fx.part = Some(Part { of, at, bytes });
             return;
         }
-        let snapshot = Snapshot::new(below, std::mem::take(&mut begun.bytes));
+        let snapshot = Snapshot::new(below, std::mem::take(&mut partial.bytes));
         *download = None;
-        let sound = snapshot.sum == sum;
-        if self.flip(Bug::SnapshotPartsMixed, sound, true) {
+        let is_intact = snapshot.sum == sum;
+        if self.flip(Bug::SnapshotPartsMixed, is_intact, true) {
             if self.load(&snapshot.state).is_err() {
                 // The checksum matches, so a newer state machine may have written the snapshot.
                 fx.halt = Some(Halt::SnapshotForeign);

@@ -32,7 +32,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             NoReadMissesItsRound,
             self.reads
                 .rounds()
-                .all(|its| its <= confirmed || its >= round),
+                .all(|awaited| awaited <= confirmed || awaited >= round),
             "heartbeat round {round} starts while a read waits for an earlier, unconfirmed round"
         );
         let chosen_below = self.learner.chosen_below();

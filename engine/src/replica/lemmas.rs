@@ -1,4 +1,4 @@
-//! Invariants that relate the roles to each other. They hold between any two steps, whatever the
+//! Invariants that relate the roles to each other. They hold between any two steps, for any
 //! input, so an inconsistency is detected before it affects a client.
 
 use super::Replica;
@@ -45,7 +45,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let last = now + Span(self.config.patience().0.saturating_mul(PATIENCE_MAX));
-        let alarms = [
+        let deadlines = [
             Some(self.elector.deadline()),
             self.elector.leads().map(|_| self.heartbeat_at),
             self.proposer.deadline(),
@@ -54,16 +54,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             DeadlinesAreBounded,
-            alarms.iter().flatten().all(|alarm| *alarm <= last),
+            deadlines.iter().flatten().all(|deadline| *deadline <= last),
             "a timer is too far ahead of {now:?}: the election, heartbeat, proposer and catch-up \
-             deadlines are {alarms:?}"
+             deadlines are {deadlines:?}"
         );
     }
 
     /// Asserts that the election state, the proposer's phase and the promise agree on the ballot.
     fn strives_as_one(&self) {
         let stand = self.elector.stand();
-        let is_at_it = match (stand, self.proposer.phase()) {
+        let is_consistent = match (stand, self.proposer.phase()) {
             (Stand::Leading(ballot), Phase::Leading(lead)) => lead.ballot == ballot,
             (Stand::Campaigning(ballot), Phase::Recovering(recovery)) => recovery.ballot == ballot,
             // Phase 1 starts only once the candidate's own promise is durable.
@@ -74,7 +74,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         contract!(
             self.probe,
             ProposerMatchesElectionState,
-            is_at_it,
+            is_consistent,
             "the replica {stand}, but its proposer is in a different phase or ballot"
         );
         contract!(

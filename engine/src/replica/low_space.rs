@@ -1,7 +1,8 @@
 //! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
 //!
-//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores accepts for new
-//! slots. It still catches up, but in memory only: a snapshot then makes those slots durable.
+//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
+//! accepts for new slots. It still catches up, but in memory only: a snapshot then makes those
+//! slots durable.
 
 use super::{DISK_PATIENCE, Replica};
 use crate::effects::Effects;
@@ -48,7 +49,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// The bytes that [`clean`](Self::clean) would write.
     pub(crate) fn open_bytes(&self) -> u64 {
-        let accepted = self.acceptor.votes_from(Slot(0)).map(|(_, it)| &it.value);
+        let accepted = self
+            .acceptor
+            .votes_from(Slot(0))
+            .map(|(_, cast)| &cast.value);
         let learned = self.learner.all_ahead().map(|(_, value)| value);
         let values = accepted.chain(learned);
         values
@@ -64,7 +68,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Whether this leader has been short of space for so long that another replica should lead.
     pub(super) fn leads_without_space(&mut self, now: Mono) -> bool {
-        let patience = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
+        let limit = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
         let Some(since) = &mut self.low_space_since else {
             return false;
         };
@@ -72,7 +76,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.elector.leads().is_none() || self.config.nodes == 1 {
             *since = now;
         }
-        (now - *since).0 > patience
+        (now - *since).0 > limit
     }
 
     /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until

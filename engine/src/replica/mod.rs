@@ -314,8 +314,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             None => {}
         }
         // A leader with a hung disk still sends heartbeats, so no follower would start an election.
-        let hinders = self.elector.leads().is_some() && self.hinders(now);
-        if self.flip(Bug::HungDiskKeepsLeader, hinders, false) || self.leads_without_space(now) {
+        let should_resign = self.elector.leads().is_some() && self.hinders(now);
+        if self.flip(Bug::HungDiskKeepsLeader, should_resign, false)
+            || self.leads_without_space(now)
+        {
             self.resign(now, fx);
         }
         if self.elector.leads().is_some() && now >= self.heartbeat_at {
@@ -350,8 +352,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// Handles the news that the promise of `ballot` is durable.
     pub fn on_promise_durable(&mut self, now: Now, ballot: Ballot, fx: &mut Effects) {
-        for what in self.outbox.on_promise_durable(ballot, &mut self.probe) {
-            self.go_on(now.mono, ballot, what, fx);
+        for action in self.outbox.on_promise_durable(ballot, &mut self.probe) {
+            self.go_on(now.mono, ballot, action, fx);
         }
     }
 
@@ -437,9 +439,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// would treat dropped accepts as lost and back off.
     fn backlog_max(&self) -> usize {
         let window = usize::try_from(self.config.window).unwrap_or(usize::MAX);
-        let least = window.saturating_mul(2);
+        let minimum = window.saturating_mul(2);
         let fits = BACKLOG_BYTES / self.config.batch_bytes as usize;
-        self.config.backlog.min(fits).max(least)
+        self.config.backlog.min(fits).max(minimum)
     }
 
     /// Whether the disk has had work pending and completed none for more than `patience` maximum

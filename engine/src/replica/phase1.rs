@@ -38,23 +38,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return false;
         }
         let campaign = self.elector.campaigns_for(now);
-        let patience = Span(self.config.election_max.0.saturating_mul(WITNESS_PATIENCE));
-        let has_time = campaign.is_some_and(|time| time < patience);
-        let asks_rightly = match self.proposer.phase() {
+        let limit = Span(self.config.election_max.0.saturating_mul(WITNESS_PATIENCE));
+        let has_time = campaign.is_some_and(|time| time < limit);
+        let is_prepare_current = match self.proposer.phase() {
             Phase::Recovering(recovery) => recovery.from == self.learner.chosen_below(),
             Phase::Idle | Phase::Leading(_) => false,
         };
-        self.outbox.awaits_promise() || (asks_rightly && has_time)
+        self.outbox.awaits_promise() || (is_prepare_current && has_time)
     }
 
     /// Answers a peer's pre-vote request.
     pub(super) fn on_canvass(&mut self, now: Mono, from: NodeId, ballot: Ballot, fx: &mut Effects) {
         self.learn_of(ballot);
         let promised = self.acceptor.promised();
-        let would = self.elector.grants(ballot, promised, now, &mut self.probe);
+        let is_eligible = self.elector.grants(ballot, promised, now, &mut self.probe);
         // A new promise would have to wait for the promise that is being written.
         let is_free = !self.outbox.awaits_promise() && !self.disk_hangs(now, WITNESS_PATIENCE);
-        let granted = would && self.lost.is_none() && is_free;
+        let granted = is_eligible && self.lost.is_none() && is_free;
         fx.sends.push((
             To::One(from),
             Message::CanvassReply {
@@ -120,7 +120,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         &mut self,
         now: Mono,
         ballot: Ballot,
-        what: AfterPromise,
+        action: AfterPromise,
         fx: &mut Effects,
     ) {
         contract!(
@@ -130,7 +130,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             "an action that needs the promise of ballot {ballot} ran before that promise was \
              durable"
         );
-        match what {
+        match action {
             AfterPromise::Promise(to, message) => {
                 // The candidate could not proceed until now, so restart the election timer.
                 if self.elector.followed().is_none() {
@@ -198,21 +198,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if ballot > before {
             self.step_down(now, fx);
         }
-        let goes_on = ballot > before || slot > self.asked_from;
-        if goes_on {
+        let is_progress = ballot > before || slot > self.asked_from;
+        if is_progress {
             self.asked_from = slot;
         }
         // A request for a further page of uncommitted slots is progress, and restarts the election
         // timer. A candidate that is only catching up gets no extra time.
         let open = slot >= self.learner.chosen_below() && self.elector.followed().is_none();
-        if ballot > before || (goes_on && open) {
+        if ballot > before || (is_progress && open) {
             self.elector.on_promise(ballot, now, &mut self.probe);
         }
         // A repeated prepare gets a single accept. The first reply may still be on a slow link,
         // where full copies would delay every later message. If it was lost, the candidate
         // continues from there.
-        let is_told = !goes_on && self.outbox.has_promise(ballot);
-        let bytes = if is_told {
+        let was_answered = !is_progress && self.outbox.has_promise(ballot);
+        let bytes = if was_answered {
             0
         } else {
             self.config.message_bytes
@@ -335,7 +335,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     /// chosen.
     pub(super) fn take_over(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let chosen_end = self.learner.chosen_end();
-        let plan = self
+        let recovered = self
             .proposer
             .lead(chosen_end, &self.quorum, &mut self.probe);
         self.probe.fact(|| Fact::Led(ballot));
@@ -353,7 +353,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.reads.queue.len()
         );
         self.reads.restart();
-        for vote in plan {
+        for vote in recovered {
             if vote.chosen {
                 self.learn(now, vote.slot, vote.value, fx);
             } else {
@@ -375,12 +375,12 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         self.learn_of(promised);
-        let mine = match self.proposer.phase() {
+        let current = match self.proposer.phase() {
             Phase::Idle => None,
             Phase::Recovering(recovery) => Some(recovery.ballot),
             Phase::Leading(lead) => Some(lead.ballot),
         };
-        if mine != Some(ballot) || promised <= ballot {
+        if current != Some(ballot) || promised <= ballot {
             return;
         }
         self.bug_commit_on_nack(now, from, ballot, fx);

@@ -54,9 +54,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let Some(Lost { at_most, bound, .. }) = &mut self.lost else {
             return;
         };
-        let counted = ballot <= *at_most;
+        let may_rely_on_lost = ballot <= *at_most;
         let probe = &mut self.probe;
-        if probe.flip(Bug::RepairedByTheSameLeader, counted, false) {
+        if probe.flip(Bug::RepairedByTheSameLeader, may_rely_on_lost, false) {
             let unbound = bound.is_none();
             if probe.flip(Bug::RepairDeposesNobody, unbound, false) {
                 self.depose(fx);

@@ -83,9 +83,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.is_behind() || self.is_low_on_space() {
             return busy(from, id, fx);
         }
-        let taken = self.desk.wait(Key::of(id, from), from, ballot);
-        let under_way = taken == Some(ballot);
-        if self.flip(Bug::RetryThoughtUnderWay, under_way, taken.is_some()) {
+        let admitted_at = self.desk.wait(Key::of(id, from), from, ballot);
+        let is_pending = admitted_at == Some(ballot);
+        if self.flip(Bug::RetryThoughtUnderWay, is_pending, admitted_at.is_some()) {
             return;
         }
         if self.crowds_out(now, ballot, from, id) {
@@ -120,8 +120,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         let applied = self.executor.applied_below();
         let grace = self.config.election_max;
-        let keeps = self.admission.keeps(opened, applied, now, grace);
-        self.flip(Bug::UnusedSessionEvicted, keeps, false)
+        let is_protected = self.admission.keeps(opened, applied, now, grace);
+        self.flip(Bug::UnusedSessionEvicted, is_protected, false)
     }
 
     /// Queues a linearizable read (ReadIndex, Raft thesis 6.4). The read index covers the commit

@@ -43,14 +43,14 @@ pub(super) struct Held {
 }
 
 impl Held {
-    /// Returns up to `most` bytes from offset `at`, which must be within the snapshot. Extends the
-    /// snapshot's retention, because the peer will ask for more.
-    pub(super) fn lend<P: Probe>(&mut self, at: usize, most: usize, probe: &mut P) -> Bytes {
+    /// Returns up to `max_bytes` bytes from offset `at`, which must be within the snapshot. Extends
+    /// the snapshot's retention, because the peer will ask for more.
+    pub(super) fn lend<P: Probe>(&mut self, at: usize, max_bytes: usize, probe: &mut P) -> Bytes {
         if probe.flip(Bug::FetchedSnapshotDropped, true, false) {
             self.outlives = SPARED;
         }
         let rest = &self.snapshot.state[at..];
-        rest[..rest.len().min(most)].into()
+        rest[..rest.len().min(max_bytes)].into()
     }
 }
 
@@ -94,13 +94,14 @@ impl Snapshots {
     /// Returns the next request of a replica whose commit index is `from`: the next chunk of the
     /// download, or a plain catch-up request if there is no download or it has stalled.
     pub(super) fn question(&mut self, from: Slot, peers: usize) -> Message {
-        self.download.take_if(|begun| begun.name.below <= from);
+        self.download
+            .take_if(|download| download.name.below <= from);
         match &mut self.download {
-            Some(begun) if !begun.is_in_vain(peers) => {
-                begun.asked += 1;
+            Some(download) if !download.is_in_vain(peers) => {
+                download.asked += 1;
                 Message::FetchSnapshot {
-                    below: begun.name.below,
-                    at: begun.bytes.len() as u64,
+                    below: download.name.below,
+                    at: download.bytes.len() as u64,
                 }
             }
             _ => Message::CatchUp { from },
@@ -136,7 +137,7 @@ mod tests {
     use crate::probe::Full;
 
     #[test]
-    fn what_nobody_has_more_of_is_not_asked_for_for_ever() {
+    fn stalled_download_falls_back_to_catch_up() {
         let name = Name {
             below: Slot(9),
             length: 10,
@@ -159,8 +160,8 @@ mod tests {
         for _ in 0..IN_VAIN {
             assert_eq!(snapshots.question(Slot(2), 2), more);
         }
-        let whatever = Message::CatchUp { from: Slot(2) };
-        assert_eq!(snapshots.question(Slot(2), 2), whatever);
+        let catch_up = Message::CatchUp { from: Slot(2) };
+        assert_eq!(snapshots.question(Slot(2), 2), catch_up);
     }
 
     /// Adds a 10-byte snapshot at each of these slots, and returns the slots of those retained.
@@ -178,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_that_somebody_fetches_is_kept_for_so_long() {
+    fn fetched_snapshot_is_retained_for_a_bounded_time() {
         let (mut snapshots, mut probe) = (Snapshots::default(), Full::default());
         assert_eq!(kept(&mut snapshots, [1, 2, 3]), [2, 3]);
         snapshots.durable[0].lend(0, 4, &mut probe);
@@ -188,8 +189,12 @@ mod tests {
         assert_eq!(
             kept(&mut snapshots, [11, 12]),
             [3, 11, 12],
-            "nobody is waited for for ever"
+            "retention is bounded"
         );
-        assert_eq!(kept(&mut snapshots, [12]), [3, 11, 12], "it was damaged");
+        assert_eq!(
+            kept(&mut snapshots, [12]),
+            [3, 11, 12],
+            "a repeated snapshot expires no other"
+        );
     }
 }

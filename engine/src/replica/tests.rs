@@ -65,7 +65,7 @@ fn leader(bug: Option<Bug>, recovered_end: Slot) -> (Replica<KeyValue, Full>, Ef
 
 #[test]
 #[should_panic(expected = "contract CatchUpReplyIsBounded")]
-fn a_page_of_votes_beside_what_is_chosen_breaks_a_contract() {
+fn oversized_catch_up_reply_fails_an_assertion() {
     let (mut replica, mut fx) = replica(Some(Bug::RepairFromUndecidedCopy));
     replica.config.message_bytes = 1;
     replica.acceptor.on_prepare(BALLOT, &mut replica.probe);
@@ -77,7 +77,7 @@ fn a_page_of_votes_beside_what_is_chosen_breaks_a_contract() {
 }
 
 #[test]
-fn a_window_is_sent_again_to_who_has_answered_a_heartbeat_behind_it() {
+fn window_is_retransmitted_to_a_peer_that_acknowledged_a_later_heartbeat() {
     let sent_again = |bug| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
         replica.led = Some(BALLOT);
@@ -99,7 +99,7 @@ fn a_window_is_sent_again_to_who_has_answered_a_heartbeat_behind_it() {
 }
 
 #[test]
-fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
+fn follower_without_heartbeats_replies_before_its_fsync() {
     let answers = |bug, lost| {
         let (mut replica, mut fx) = replica(bug);
         replica.lost = lost;
@@ -109,8 +109,11 @@ fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
         let answered = |ms: &u64| {
             let (now, value) = (NOW + Span::from_millis(*ms), Value([1].into()));
             replica.on_accept(now, leader.node, leader, Slot(*ms), value, Slot(0), &mut fx);
-            let is_sign = |message| matches!(message, Message::HeartbeatReply { round: 0, .. });
-            fx.sends.drain(..).any(|(_, message)| is_sign(message))
+            let is_unsolicited_reply =
+                |message| matches!(message, Message::HeartbeatReply { round: 0, .. });
+            fx.sends
+                .drain(..)
+                .any(|(_, message)| is_unsolicited_reply(message))
         };
         let values = (0..10_000).step_by(50);
         values.filter(answered).collect::<Vec<_>>()
@@ -128,7 +131,7 @@ fn who_gets_values_and_no_heartbeat_answers_before_its_disk_does() {
 }
 
 #[test]
-fn votes_behind_a_missing_slot_are_looked_at_once() {
+fn accepts_after_a_missing_slot_are_scanned_once() {
     // With a single ballot this bug has no effect, and its counter shows how many accepts are
     // examined.
     let (mut replica, mut fx) = replica(Some(Bug::CommitAppliesStaleBallotEntry));
@@ -140,27 +143,30 @@ fn votes_behind_a_missing_slot_are_looked_at_once() {
         replica.on_accept(NOW, leader.node, leader, slot, value, slot, &mut fx);
     }
     assert_eq!(replica.learner.chosen_end(), Slot(2000));
-    let looks = replica.probe.count().reached;
-    assert!(looks < 5000, "{looks} looks at 2000 votes");
+    let scans = replica.probe.count().reached;
+    assert!(scans < 5000, "{scans} scans of 2000 accepts");
 }
 
 #[test]
-fn whoever_is_far_behind_is_believed_what_it_says_of_the_newest_slots() {
+fn recent_slot_from_a_lagging_peer_is_valid() {
     let newest = Slot(2 * credible::SPAN_MAX);
     let (mut behind, mut fx) = replica(None);
     behind
         .learner
         .choose(newest, Value::noop(), &mut behind.probe);
     behind.tell_chosen(NodeId(1), newest, &mut fx);
-    let (_, told) = fx.sends.pop().expect("it knows the value");
+    let (_, observed) = fx.sends.pop().expect("the chosen value is sent");
     let (mut other, _) = replica(None);
-    assert!(!other.is_credible(NodeId(0), &told), "nobody is so far");
+    assert!(
+        !other.is_credible(NodeId(0), &observed),
+        "the slot is far ahead of both replicas"
+    );
     other.learner.resume(newest, &mut other.probe);
-    assert!(other.is_credible(NodeId(0), &told));
+    assert!(other.is_credible(NodeId(0), &observed));
 }
 
 #[test]
-fn a_leader_hands_over_when_its_disk_hangs_and_sooner_if_others_go_on_without_it() {
+fn leader_with_a_hung_disk_resigns_sooner_if_followers_commit_without_it() {
     let stays = |patience: u64, hangs: bool, votes: &[u8]| {
         let (mut replica, mut fx) = leader(None, Slot(0));
         replica.learner.lead(BALLOT, &mut replica.probe);
@@ -187,7 +193,7 @@ fn a_leader_hands_over_when_its_disk_hangs_and_sooner_if_others_go_on_without_it
 }
 
 #[test]
-fn a_second_copy_of_an_answer_asks_for_nothing() {
+fn duplicate_catch_up_reply_triggers_no_request() {
     let (mut replica, mut fx) = replica(None);
     for expected in [1, 0] {
         let values = vec![Value::noop()];
@@ -198,7 +204,7 @@ fn a_second_copy_of_an_answer_asks_for_nothing() {
 
 #[test]
 #[should_panic(expected = "contract LeaderAcceptsItsProposal")]
-fn a_leader_without_a_vote_of_its_own_breaks_a_contract() {
+fn leader_that_does_not_accept_its_proposal_fails_an_assertion() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     replica.outbox = Outbox::default();
     replica.propose(NOW, Slot(0), Value::noop(), &mut fx);
@@ -206,7 +212,7 @@ fn a_leader_without_a_vote_of_its_own_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract HeartbeatReplyMatchesBallot")]
-fn an_answer_to_an_earlier_leadership_that_counts_breaks_a_contract() {
+fn counting_a_heartbeat_reply_of_an_earlier_ballot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::AnswerOfAnyLeadership), Slot(0));
     replica.led = Some(BALLOT);
     let earlier = Ballot { round: 0, ..BALLOT };
@@ -215,7 +221,7 @@ fn an_answer_to_an_earlier_leadership_that_counts_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract LeaderHoldsItsPromise")]
-fn a_leader_that_promised_another_breaks_a_contract() {
+fn leading_after_a_higher_promise_fails_an_assertion() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     replica
         .acceptor
@@ -225,7 +231,7 @@ fn a_leader_that_promised_another_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract ProposalsAboveChosen")]
-fn a_chosen_slot_proposed_again_breaks_a_contract() {
+fn proposal_in_a_chosen_slot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     replica
         .learner
@@ -235,14 +241,14 @@ fn a_chosen_slot_proposed_again_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract PromiseIsDurableFirst")]
-fn a_promise_said_too_early_breaks_a_contract() {
+fn acting_before_the_promise_is_durable_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     replica.go_on(NOW, BALLOT, AfterPromise::Campaign, &mut fx);
 }
 
 #[test]
 #[should_panic(expected = "contract OneBVotesWithinPromise")]
-fn a_vote_reported_above_the_promise_breaks_a_contract() {
+fn reporting_an_accept_above_the_promise_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     let mut lenient = Full::without_contracts(None);
     replica.acceptor.cast(
@@ -256,7 +262,7 @@ fn a_vote_reported_above_the_promise_breaks_a_contract() {
 }
 
 #[test]
-fn a_question_that_is_repeated_is_answered_in_short() {
+fn repeated_prepare_gets_a_single_accept() {
     let (mut replica, mut fx) = replica(None);
     for slot in (0..4).map(Slot) {
         let value = Value([7].into());
@@ -267,22 +273,22 @@ fn a_question_that_is_repeated_is_answered_in_short() {
     let votes = |fx: &mut Effects| {
         fx.sends
             .drain(..)
-            .map(|(_, said)| match said {
+            .map(|(_, message)| match message {
                 Message::Promise { votes, .. } => votes.len(),
                 _ => 0,
             })
             .sum::<usize>()
     };
-    let mut told = Vec::new();
+    let mut observed = Vec::new();
     for slot in [0, 0, 0, 1, 1].map(Slot) {
         replica.on_prepare(NOW, NodeId(0), BALLOT, slot, &mut fx);
         replica.on_promise_durable(CLOCKS, BALLOT, &mut fx);
-        told.push(votes(&mut fx));
+        observed.push(votes(&mut fx));
     }
-    assert_eq!(told, [4, 1, 1, 3, 1], "slots 0, 0, 0, 1, 1");
+    assert_eq!(observed, [4, 1, 1, 3, 1], "slots 0, 0, 0, 1, 1");
 }
 
-fn acknowledges_a_vote_that_was_never_cast(promise_is_durable: bool) {
+fn acknowledge_missing_accept(promise_is_durable: bool) {
     let (mut replica, mut fx) = replica(None);
     if promise_is_durable {
         replica.outbox = Outbox::new(BALLOT);
@@ -297,19 +303,19 @@ fn acknowledges_a_vote_that_was_never_cast(promise_is_durable: bool) {
 
 #[test]
 #[should_panic(expected = "contract TwoBMessageHasVote")]
-fn an_acknowledgement_without_a_vote_breaks_a_contract() {
-    acknowledges_a_vote_that_was_never_cast(true);
+fn acknowledgement_without_an_accept_fails_an_assertion() {
+    acknowledge_missing_accept(true);
 }
 
 #[test]
 #[should_panic(expected = "contract AckNeedsDurablePromise")]
-fn an_acknowledgement_without_a_promise_breaks_a_contract() {
-    acknowledges_a_vote_that_was_never_cast(false);
+fn acknowledgement_without_a_durable_promise_fails_an_assertion() {
+    acknowledge_missing_accept(false);
 }
 
 #[test]
 #[should_panic(expected = "contract LoggedChosenMonotonic")]
-fn a_log_that_knows_more_than_the_learner_breaks_a_contract() {
+fn logged_commit_index_ahead_of_the_learner_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     replica.logged_chosen = Slot(9);
     replica.learn(NOW, Slot(0), Value::noop(), &mut fx);
@@ -317,7 +323,7 @@ fn a_log_that_knows_more_than_the_learner_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract AppliedIndexMatchesCommitIndex")]
-fn a_slot_that_is_skipped_breaks_a_contract() {
+fn committed_slot_that_is_not_applied_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     replica.learner.resume(Slot(2), &mut replica.probe);
     replica.advance(NOW, &mut fx);
@@ -325,7 +331,7 @@ fn a_slot_that_is_skipped_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract ReadIndexCoversRecovery")]
-fn a_read_before_recovery_breaks_a_contract() {
+fn read_index_below_the_recovered_slots_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::ReadBeforeRecoveryCommits), Slot(5));
     let read = Request::Read {
         nonce: 1,
@@ -335,7 +341,7 @@ fn a_read_before_recovery_breaks_a_contract() {
 }
 
 #[test]
-fn reads_that_would_wait_beyond_the_queue_are_told_to_come_back() {
+fn read_gets_busy_when_the_queue_is_full() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     let most = replica.config.queue as u64;
     for nonce in 0..=most {
@@ -348,16 +354,16 @@ fn reads_that_would_wait_beyond_the_queue_are_told_to_come_back() {
         );
     }
     assert_eq!(replica.reads.queue.len() as u64, most);
-    let told: Vec<_> = fx
+    let observed: Vec<_> = fx
         .replies
         .iter()
         .map(|(_, reply)| (reply.to, reply.outcome.clone()))
         .collect();
-    assert_eq!(told, [(RequestId::Nonce(most), Outcome::Busy)]);
+    assert_eq!(observed, [(RequestId::Nonce(most), Outcome::Busy)]);
 }
 
 #[test]
-fn one_step_answers_reads_with_so_many_bytes_and_no_more() {
+fn read_results_per_step_are_bounded_in_bytes() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     let (key, value) = (&b"k"[..], &vec![7; READ_BYTES][..]);
     let mut machine = KeyValue::default();
@@ -366,7 +372,7 @@ fn one_step_answers_reads_with_so_many_bytes_and_no_more() {
     replica.executor = Executor::new(machine, 4, 0);
     for _ in 0..3 {
         read_waits(&mut replica, Slot(0));
-        let read = replica.reads.queue.back_mut().expect("it waits");
+        let read = replica.reads.queue.back_mut().expect("a read is queued");
         read.operation = encoded(Operation::Get { key }).into();
     }
     replica.serve_reads(&mut fx);
@@ -378,7 +384,7 @@ fn one_step_answers_reads_with_so_many_bytes_and_no_more() {
 }
 
 #[test]
-fn a_read_that_is_as_long_as_no_command_may_be_is_refused() {
+fn read_larger_than_a_batch_is_refused() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     let operation = vec![0; replica.config.batch_bytes as usize + 1].into();
     replica.serve(
@@ -412,7 +418,7 @@ fn read_waits(replica: &mut Replica<KeyValue, Full>, below: Slot) {
 
 #[test]
 #[should_panic(expected = "contract ReadSeesItsIndex")]
-fn a_read_that_does_not_wait_breaks_a_contract() {
+fn read_before_its_index_is_applied_fails_an_assertion() {
     let (mut replica, mut fx) = replica(Some(Bug::ReadIgnoresApplyLag));
     read_waits(&mut replica, Slot(1));
     replica.serve_reads(&mut fx);
@@ -420,7 +426,7 @@ fn a_read_that_does_not_wait_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract ReplySentIsAllowed")]
-fn a_reply_from_the_future_breaks_a_contract() {
+fn reply_for_an_unapplied_slot_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     let place = Place {
         slot: Slot(5),
@@ -434,7 +440,7 @@ fn a_reply_from_the_future_breaks_a_contract() {
 }
 
 #[test]
-fn a_hole_in_what_is_chosen_halts_the_boot() {
+fn missing_committed_slot_halts_recovery() {
     let vote = |slot| Record::Vote {
         slot: Slot(slot),
         ballot: BALLOT,
@@ -458,7 +464,7 @@ fn a_hole_in_what_is_chosen_halts_the_boot() {
 }
 
 #[test]
-fn what_phase_1_brought_back_keeps_to_the_window() {
+fn recovered_values_respect_the_window() {
     let (mut replica, mut fx) = leader(None, Slot(0));
     let window = replica.config.window;
     for slot in 0..3 * window {
@@ -479,7 +485,7 @@ fn what_phase_1_brought_back_keeps_to_the_window() {
 
 #[test]
 #[should_panic(expected = "contract DeposedLeaderIsNotFollowed")]
-fn a_deposed_leader_that_is_followed_breaks_a_contract() {
+fn following_a_deposed_leader_fails_an_assertion() {
     let (mut replica, mut fx) = replica(None);
     replica
         .acceptor
@@ -493,7 +499,7 @@ fn a_deposed_leader_that_is_followed_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract NewLeaderHasNoQueuedReads")]
-fn reads_that_outlive_a_leadership_break_a_contract() {
+fn read_left_from_an_earlier_ballot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::ReadsSurviveStepDown), Slot(0));
     let operation = [].into();
     let read = Request::Read {
@@ -508,7 +514,7 @@ fn reads_that_outlive_a_leadership_break_a_contract() {
 }
 
 #[test]
-fn who_hears_no_leader_learns_from_those_that_it_canvasses() {
+fn pre_vote_reply_starts_catch_up() {
     let (mut replica, mut fx) = replica(None);
     let reply = Message::CanvassReply {
         ballot: BALLOT,
@@ -517,12 +523,12 @@ fn who_hears_no_leader_learns_from_those_that_it_canvasses() {
         chosen_below: Slot(3),
     };
     replica.on_message(CLOCKS, NodeId(2), reply, &mut fx);
-    let question = Message::CatchUp { from: Slot(0) };
-    assert_eq!(fx.sends, [(To::One(NodeId(2)), question)]);
+    let request = Message::CatchUp { from: Slot(0) };
+    assert_eq!(fx.sends, [(To::One(NodeId(2)), request)]);
 }
 
 #[test]
-fn what_waits_for_a_disk_is_bounded_in_bytes() {
+fn disk_backlog_is_bounded_in_bytes() {
     for (batch, behind) in [(1 << 14, false), (1 << 24, true)] {
         let (mut replica, mut fx) = replica(None);
         replica.config.batch_bytes = batch;
@@ -535,7 +541,7 @@ fn what_waits_for_a_disk_is_bounded_in_bytes() {
 
 #[test]
 #[should_panic(expected = "contract RepairCoversLostSlots")]
-fn a_repair_that_no_leadership_ends_breaks_a_contract() {
+fn ending_a_repair_without_a_bound_fails_an_assertion() {
     let (mut replica, _) = replica(None);
     replica.lost = Some(Lost {
         at_most: BALLOT,
@@ -546,7 +552,7 @@ fn a_repair_that_no_leadership_ends_breaks_a_contract() {
 }
 
 #[test]
-fn a_repair_ends_without_a_leader_once_one_has_said_what_is_missing() {
+fn repair_ends_without_a_leader_once_its_bound_is_known() {
     let (mut replica, mut fx) = replica(None);
     replica.lost = Some(Lost {
         at_most: BALLOT,
@@ -572,7 +578,7 @@ fn a_repair_ends_without_a_leader_once_one_has_said_what_is_missing() {
 }
 
 #[test]
-fn who_waits_for_the_snapshot_that_ends_its_repair_keeps_nobody_in_office_for_ever() {
+fn repairing_follower_stops_replying_when_its_snapshot_hangs() {
     let (mut replica, _) = replica(None);
     replica.lost = Some(Lost {
         at_most: BALLOT,
@@ -597,7 +603,7 @@ fn who_waits_for_the_snapshot_that_ends_its_repair_keeps_nobody_in_office_for_ev
 }
 
 #[test]
-fn a_grant_of_before_its_log_was_damaged_makes_nobody_a_candidate() {
+fn repairing_replica_ignores_a_late_pre_vote_grant() {
     let grant = |lost: Option<Halt>| {
         let recovered = Recovered {
             promised: BALLOT,
@@ -624,7 +630,7 @@ fn a_grant_of_before_its_log_was_damaged_makes_nobody_a_candidate() {
 }
 
 #[test]
-fn who_is_asked_to_lead_campaigns_at_once_and_once() {
+fn leadership_transfer_campaigns_once_without_a_pre_vote() {
     let (mut replica, mut fx) = replica(None);
     let mut asked = || {
         replica.on_campaign(CLOCKS, &mut fx);
@@ -632,5 +638,5 @@ fn who_is_asked_to_lead_campaigns_at_once_and_once() {
     };
     let ballot = Ballot::ZERO.next_for(NodeId(0));
     assert_eq!([asked(), asked()], [Some(ballot), None]);
-    assert!(fx.sends.is_empty(), "nobody is canvassed: {:?}", fx.sends);
+    assert!(fx.sends.is_empty(), "no pre-vote is sent: {:?}", fx.sends);
 }

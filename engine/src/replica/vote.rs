@@ -22,7 +22,7 @@ const CHOSEN_HINT_EVERY: u64 = 8;
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[expect(
         clippy::too_many_arguments,
-        reason = "the fields of an accept, taken apart by the caller"
+        reason = "the arguments are the fields of the message"
     )]
     pub(super) fn on_accept(
         &mut self,

@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_is_kept() {
+    fn ballots_below_the_promise_are_rejected() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         assert!(acceptor.on_prepare(ballot(2), &mut probe));
         assert!(
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_vote_at_a_ballot_waits_for_its_promise() {
+    fn first_accept_at_a_ballot_waits_for_its_promise() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         assert_eq!(
             acceptor.on_accept(ballot(3), Slot(0), &value("a"), false, &mut probe),
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_candidates_in_one_round_the_higher_node_wins() {
+    fn higher_replica_id_wins_within_a_round() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         let of = |node| Ballot {
             round: 1,
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_replaces_the_one_at_a_lower_ballot() {
+    fn accept_replaces_an_accept_at_a_lower_ballot() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         for (round, text) in [(1, "a"), (3, "b")] {
             let (ballot, value) = (ballot(round), value(text));
@@ -292,33 +292,33 @@ mod tests {
             );
             acceptor.cast(ballot, Slot(0), value, Lsn(round), &mut probe);
         }
-        let told: Vec<_> = acceptor.votes_from(Slot(0)).collect();
+        let reported: Vec<_> = acceptor.votes_from(Slot(0)).collect();
         let last = Cast {
             ballot: ballot(3),
             value: value("b"),
             lsn: Lsn(3),
         };
-        assert_eq!(told, [(Slot(0), &last)]);
+        assert_eq!(reported, [(Slot(0), &last)]);
     }
 
     #[test]
-    fn a_candidate_is_told_of_the_votes_in_open_slots_in_order() {
+    fn uncommitted_accepts_are_reported_in_slot_order() {
         let mut acceptor = Acceptor::recover(ballot(1), Sorted::new());
         for slot in [4, 1, 2].map(Slot) {
             acceptor.cast(ballot(1), slot, value("a"), Lsn(1), &mut Full::default());
         }
-        let told = |acceptor: &Acceptor, from| {
+        let reported = |acceptor: &Acceptor, from| {
             let votes = acceptor.votes_from(from);
             votes.map(|(slot, _)| slot.0).collect::<Vec<_>>()
         };
-        assert_eq!(told(&acceptor, Slot(2)), [2, 4]);
+        assert_eq!(reported(&acceptor, Slot(2)), [2, 4]);
         acceptor.forget_below(Slot(2), &mut Full::default());
-        assert_eq!(told(&acceptor, Slot(0)), [2, 4]);
+        assert_eq!(reported(&acceptor, Slot(0)), [2, 4]);
         assert_eq!(acceptor.promised(), ballot(1), "a promise is for all slots");
     }
 
     #[test]
-    fn who_comes_back_has_promised_the_ballots_of_its_votes() {
+    fn recovered_promise_covers_the_recovered_accepts() {
         let (mut votes, mut probe) = (Sorted::new(), Full::default());
         let cast = Cast {
             ballot: ballot(4),
@@ -331,19 +331,19 @@ mod tests {
         assert_eq!(
             acceptor.on_accept(ballot(4), Slot(0), &value("a"), true, &mut probe),
             Verdict::Again(Lsn(0)),
-            "it is asked again, and votes once"
+            "a retransmitted accept is not logged again"
         );
     }
 
     #[test]
     #[should_panic(expected = "contract VotePrecedesMaxBal")]
-    fn a_vote_above_the_promise_breaks_its_contract() {
+    fn accept_above_the_promise_fails_an_assertion() {
         Acceptor::default().cast(ballot(1), Slot(0), value("a"), Lsn(1), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract AcceptsAboveTruncationPoint")]
-    fn a_vote_in_a_forgotten_slot_breaks_its_contract() {
+    fn accept_below_the_truncation_point_fails_an_assertion() {
         let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
         acceptor.forget_below(Slot(3), &mut Full::default());
         acceptor.cast(ballot(5), Slot(2), value("a"), Lsn(1), &mut Full::default());
@@ -351,7 +351,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract LogTruncationPointMonotonic")]
-    fn a_truncation_point_that_falls_breaks_its_contract() {
+    fn falling_truncation_point_fails_an_assertion() {
         let mut acceptor = Acceptor::default();
         for slot in [3, 2] {
             acceptor.forget_below(Slot(slot), &mut Full::default());
@@ -360,7 +360,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract AcceptedBallotsIncrease")]
-    fn a_second_vote_at_a_ballot_breaks_its_contract() {
+    fn second_accept_at_the_same_ballot_fails_an_assertion() {
         let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
         acceptor.cast(ballot(2), Slot(0), value("a"), Lsn(1), &mut Full::default());
         acceptor.cast(ballot(2), Slot(0), value("b"), Lsn(2), &mut Full::default());

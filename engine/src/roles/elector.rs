@@ -211,22 +211,22 @@ impl Elector {
         now: Mono,
         probe: &mut P,
     ) -> bool {
-        let content = self.leads().is_some() || now - self.heard_at < self.timeout.0;
-        let content = content || self.bug_phase1_reply_lost_no_retry(probe);
-        !content && ballot > promised
+        let hears_leader = self.leads().is_some() || now - self.heard_at < self.timeout.0;
+        let hears_leader = hears_leader || self.bug_phase1_reply_lost_no_retry(probe);
+        !hears_leader && ballot > promised
     }
 
     /// Counts a granted pre-vote. Returns `true` for the grant that completes a quorum.
     pub fn on_grant(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool {
         let Stand::Canvassing {
-            ballot: mine,
+            ballot: current,
             granted,
         } = &mut self.stand
         else {
             return false;
         };
-        let lacked = !quorum.is_reached(*granted);
-        *mine == ballot && granted.insert(from) && lacked && quorum.is_reached(*granted)
+        let lacked_quorum = !quorum.is_reached(*granted);
+        *current == ballot && granted.insert(from) && lacked_quorum && quorum.is_reached(*granted)
     }
 
     /// Becomes a candidate at `ballot`.
@@ -287,11 +287,11 @@ impl Elector {
 
     /// Turns a leader or candidate into a follower.
     pub fn step_down<P: Probe>(&mut self, now: Mono, probe: &mut P) {
-        let strove = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
+        let was_active = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
         contract!(
             probe,
             OnlyLeaderOrCandidateStepsDown,
-            strove,
+            was_active,
             "the replica steps down while it {}, although it is neither leader nor candidate",
             self.stand
         );
@@ -403,27 +403,27 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_is_content_until_its_leader_is_silent() {
+    fn follower_grants_a_pre_vote_only_after_its_leader_is_silent() {
         let mut elector = elector();
         elector.on_leader(ballot(1, 1), Mono(500), &mut ());
         assert!(!elector.grants(ballot(2, 2), ballot(1, 1), Mono(599), &mut ()));
         assert!(elector.grants(ballot(2, 2), ballot(1, 1), Mono(600), &mut ()));
         assert!(
             !elector.grants(ballot(1, 1), ballot(1, 1), Mono(600), &mut ()),
-            "what is promised already is no better"
+            "the ballot must be above the promise"
         );
     }
 
     #[test]
-    fn only_the_leader_that_is_followed_can_resign() {
+    fn only_the_current_leaders_resignation_counts() {
         let mut elector = elector();
         elector.on_leader(ballot(2, 1), Mono(500), &mut ());
-        let patience = elector.deadline();
+        let deadline = elector.deadline();
         elector.on_resign(ballot(1, 1), Mono(510));
         elector.on_resign(ballot(3, 1), Mono(510));
         assert_eq!(
             (elector.leader(), elector.deadline()),
-            (Some(NodeId(1)), patience)
+            (Some(NodeId(1)), deadline)
         );
         elector.on_resign(ballot(2, 1), Mono(510));
         assert_eq!(elector.leader(), None);
@@ -431,7 +431,7 @@ mod tests {
         assert!(elector.grants(ballot(3, 2), ballot(2, 1), Mono(510), &mut ()));
         let soon = elector.deadline();
         elector.on_resign(ballot(2, 1), Mono(520));
-        assert_eq!(elector.deadline(), soon, "a copy does nothing");
+        assert_eq!(elector.deadline(), soon, "a duplicate has no effect");
     }
 
     #[test]
@@ -444,7 +444,7 @@ mod tests {
         );
         assert!(
             !elector.on_grant(NodeId(0), next, &three()),
-            "its own grant is counted already"
+            "the replica's own grant is already counted"
         );
         assert!(!elector.on_grant(NodeId(1), ballot(7, 0), &three()));
         assert!(elector.on_grant(NodeId(1), next, &three()));
@@ -470,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_waits_for_its_first_answers_as_long_as_for_promises() {
+    fn new_leader_waits_longer_for_replies_after_a_slow_phase_1() {
         let mut elector = elector();
         elector.campaign(ballot(1, 0), Mono(1000), &mut ());
         elector.lead(ballot(1, 0), Mono(1500), &mut ());
@@ -482,30 +482,30 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_that_promises_another_gives_way_and_waits() {
+    fn candidate_that_promises_a_peer_becomes_a_follower() {
         let mut elector = elector();
         elector.campaign(ballot(1, 0), Mono(0), &mut Full::default());
         elector.on_promise(ballot(1, 1), Mono(500), &mut Full::default());
         assert_eq!(elector.stand(), Stand::Following);
-        assert_eq!(elector.leader(), None, "nobody leads yet");
+        assert_eq!(elector.leader(), None, "no leader is elected yet");
         assert!(elector.deadline() >= Mono(500) + LOW);
     }
 
     #[test]
-    fn a_campaign_that_makes_progress_is_not_given_up() {
+    fn progress_restarts_a_candidates_election_timer() {
         let mut elector = elector();
         elector.campaign(ballot(1, 0), Mono(1000), &mut ());
         let first = elector.deadline();
         elector.on_progress(first, false, &mut ());
         assert!(elector.deadline() >= first + LOW);
         elector.on_leader(ballot(2, 1), Mono(1000), &mut ());
-        let calm = elector.deadline();
+        let as_follower = elector.deadline();
         elector.on_progress(Mono(5000), false, &mut ());
-        assert_eq!(elector.deadline(), calm);
+        assert_eq!(elector.deadline(), as_follower);
     }
 
     #[test]
-    fn failed_campaigns_wait_longer_and_a_leader_ends_that() {
+    fn failed_campaigns_back_off_until_a_leader_is_known() {
         let mut elector = elector();
         let longest = |elector: &mut Elector| {
             (0..100)
@@ -528,13 +528,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract FollowedLeaderIsAPeer")]
-    fn following_oneself_breaks_a_contract() {
+    fn following_ones_own_ballot_fails_an_assertion() {
         elector().on_leader(ballot(1, 0), Mono(0), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract LeaderStepsDownBeforePromising")]
-    fn a_leader_that_promises_another_breaks_a_contract() {
+    fn promising_a_peer_while_leading_fails_an_assertion() {
         let mut elector = elector();
         elector.lead(ballot(1, 0), Mono(0), &mut ());
         elector.on_promise(ballot(2, 1), Mono(0), &mut Full::default());
@@ -542,13 +542,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract CampaignsAtItsOwnBallot")]
-    fn a_campaign_for_another_breaks_a_contract() {
+    fn campaign_at_a_peers_ballot_fails_an_assertion() {
         elector().campaign(ballot(1, 1), Mono(0), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract NoBallotIsUsedTwice")]
-    fn a_ballot_used_twice_breaks_its_contract() {
+    fn reusing_a_ballot_fails_an_assertion() {
         let mut elector = elector();
         for _ in 0..2 {
             elector.campaign(ballot(1, 0), Mono(0), &mut Full::default());
@@ -557,19 +557,19 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract LeadsAfterItsCampaign")]
-    fn a_leader_that_did_not_campaign_breaks_a_contract() {
+    fn leading_without_a_campaign_fails_an_assertion() {
         elector().lead(ballot(1, 0), Mono(0), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract OnlyLeaderOrCandidateStepsDown")]
-    fn a_follower_that_steps_down_breaks_a_contract() {
+    fn stepping_down_as_a_follower_fails_an_assertion() {
         elector().step_down(Mono(0), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract PreVoteBallotIsAboveLeader")]
-    fn a_canvass_below_the_leader_breaks_a_contract() {
+    fn pre_vote_below_the_leaders_ballot_fails_an_assertion() {
         let mut elector = elector();
         elector.on_leader(ballot(5, 1), Mono(0), &mut Full::default());
         elector.on_deadline(

@@ -124,8 +124,8 @@ impl Session {
             .first()
             .is_some_and(|(first, _)| first < sequence)
         {
-            let gone = self.replies.pop_first();
-            self.bytes -= gone.map_or(0, |(_, gone)| gone.result.len());
+            let removed = self.replies.pop_first();
+            self.bytes -= removed.map_or(0, |(_, removed)| removed.result.len());
         }
     }
 
@@ -417,9 +417,9 @@ impl<M: StateMachine> Executor<M> {
     }
 
     fn close(&mut self, session: SessionId) {
-        if let Some(gone) = self.sessions.remove(&session) {
-            self.sum = self.sum.wrapping_sub(gone.digest(session));
-            gone.asked.and_then(|asked| self.unused.remove(&asked));
+        if let Some(removed) = self.sessions.remove(&session) {
+            self.sum = self.sum.wrapping_sub(removed.digest(session));
+            removed.asked.and_then(|asked| self.unused.remove(&asked));
         }
     }
 

@@ -199,7 +199,7 @@ impl Learner {
         let value = self
             .ahead
             .pop_first()
-            .expect("the first entry was just looked at")
+            .expect("the first entry was checked above")
             .1;
         self.chosen_below = slot.next();
         Some((slot, value))
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_counted_and_not_messages() {
+    fn quorum_counts_replicas_not_messages() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
         assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn another_ballot_begins_without_votes() {
+    fn new_ballot_discards_earlier_acknowledgements() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
         assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
@@ -267,12 +267,12 @@ mod tests {
     }
 
     #[test]
-    fn votes_are_counted_until_their_slot_is_chosen() {
+    fn acknowledgements_are_counted_until_the_slot_is_chosen() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
         learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
         let voted: Vec<_> = learner.voters(Slot(0)).iter().collect();
-        assert_eq!(voted, [NodeId(1)], "the others are asked again");
+        assert_eq!(voted, [NodeId(1)], "only replica 1 has acknowledged");
         assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
         learner.choose(Slot(0), value("a"), &mut probe);
         assert!(!learner.on_vote(NodeId(0), BALLOT, Slot(0), &three(), &mut probe));
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_fills_a_hole_and_what_is_behind_it_goes_on() {
+    fn snapshot_over_a_gap_releases_the_later_slots() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         for slot in [1, 3, 5].map(Slot) {
             learner.choose(slot, value("a"), &mut probe);
@@ -293,13 +293,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenPrefixMonotonic")]
-    fn a_prefix_that_shrinks_breaks_its_contract() {
+    fn falling_commit_index_fails_an_assertion() {
         Learner::new(Slot(4)).resume(Slot(3), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract CountedBallotsIncrease")]
-    fn a_ballot_counted_twice_breaks_its_contract() {
+    fn counting_the_same_ballot_again_fails_an_assertion() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
             learner.lead(BALLOT, &mut Full::default());
@@ -311,7 +311,7 @@ mod tests {
         expected = "contract ChosenMeansQuorum: slot 0 is committed with accepts from 1 replicas, \
                     but a quorum is 2"
     )]
-    fn one_voter_counted_twice_breaks_a_contract() {
+    fn counting_an_acknowledgement_twice_fails_an_assertion() {
         let (mut learner, mut probe) = (
             Learner::new(Slot(0)),
             Full::new(Some(Bug::AcceptAckCountedTwice)),
@@ -324,14 +324,14 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenAtOneBallot")]
-    fn a_vote_at_an_old_ballot_that_counts_breaks_a_contract() {
+    fn counting_an_acknowledgement_of_another_ballot_fails_an_assertion() {
         let mut probe = Full::new(Some(Bug::AckBallotUnchecked));
         Learner::new(Slot(0)).on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
     }
 
     #[test]
     #[should_panic(expected = "contract ChosenSlotIsReleasedOnce")]
-    fn a_slot_released_again_breaks_its_contract() {
+    fn releasing_a_slot_twice_fails_an_assertion() {
         let mut learner = Learner::new(Slot(4));
         learner.ahead.insert(Slot(3), value("a"));
         learner.release(&mut Full::default());
@@ -339,7 +339,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenOnce")]
-    fn a_slot_chosen_again_breaks_its_contract() {
+    fn choosing_a_slot_twice_fails_an_assertion() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
             learner.choose(Slot(3), value("a"), &mut Full::default());

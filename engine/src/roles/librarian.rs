@@ -194,11 +194,11 @@ impl Librarian {
     }
 
     /// Notes that a peer has reported the commit index `below`.
-    pub fn hear_of(&mut self, below: Slot, teller: NodeId) {
+    pub fn hear_of(&mut self, below: Slot, peer: NodeId) {
         if below > self.target() {
             let missing = self.missing.get_or_insert(Missing {
                 below,
-                teller,
+                teller: peer,
                 fetch: None,
             });
             missing.below = below;
@@ -272,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_bounded_and_never_empty_for_nothing() {
+    fn page_is_bounded_in_bytes_but_has_at_least_one_value() {
         let (mut librarian, mut probe) = (empty(), Full::default());
         for slot in 0..4 {
             librarian.push(Slot(slot), value(100), &mut probe);
@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_source_that_does_not_answer_is_left_for_the_next() {
+    fn request_goes_to_the_next_peer_after_a_timeout() {
         let (mut librarian, mut probe) = (empty(), Full::default());
         let peers = [NodeId(1), NodeId(2)];
         librarian.hear_of(Slot(3), NodeId(2));
@@ -303,7 +303,7 @@ mod tests {
     }
 
     #[test]
-    fn who_told_of_what_is_here_by_now_is_not_asked_for_more() {
+    fn source_of_a_closed_gap_is_not_asked_for_the_next_gap() {
         let (mut librarian, mut probe) = (empty(), Full::default());
         librarian.hear_of(Slot(1), NodeId(1));
         assert_eq!(librarian.target(), Slot(1));
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn questions_that_nobody_answers_come_later_and_later() {
+    fn unanswered_requests_back_off() {
         let (mut librarian, mut probe) = (empty(), Full::default());
         librarian.hear_of(Slot(3), NodeId(1));
         let mut ask = |now| librarian.ask(Mono(now), [NodeId(1)].into_iter(), &mut probe);
@@ -330,11 +330,11 @@ mod tests {
     }
 
     #[test]
-    fn answers_that_are_slow_are_waited_for_from_then_on() {
+    fn timeout_adapts_to_the_round_trip_time() {
         let (mut librarian, mut probe) = (Librarian::new(Span(5), Span(1000)), Full::default());
         librarian.hear_of(Slot(9), NodeId(1));
         let mut now = 0;
-        let mut questions = |takes| {
+        let mut requests = |takes| {
             let ask = |now: &u64| {
                 let source = librarian.ask(Mono(*now), [NodeId(1)].into_iter(), &mut probe);
                 source.is_some()
@@ -345,12 +345,16 @@ mod tests {
             librarian.answered(NodeId(1), true);
             asked
         };
-        assert_eq!([400; 4].map(&mut questions), [11, 3, 2, 2]);
-        assert_eq!([1, 6].map(questions), [1, 2], "quick ones are not");
+        assert_eq!([400; 4].map(&mut requests), [11, 3, 2, 2]);
+        assert_eq!(
+            [1, 6].map(requests),
+            [1, 2],
+            "a fast reply shortens the timeout"
+        );
     }
 
     #[test]
-    fn a_source_that_has_more_is_asked_on() {
+    fn source_with_more_values_is_asked_again() {
         let (mut librarian, mut probe) = (empty(), Full::default());
         let peers = [NodeId(1), NodeId(2)];
         librarian.hear_of(Slot(9), NodeId(2));
@@ -367,7 +371,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenPrefixIsContiguous")]
-    fn a_hole_breaks_a_contract() {
+    fn skipping_a_slot_fails_an_assertion() {
         empty().push(Slot(1), Value::noop(), &mut Full::default());
     }
 }

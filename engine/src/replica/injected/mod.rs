@@ -36,7 +36,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Returns `commit_index`, or the highest commit index that a peer reported if `bug` is enabled.
+    /// Returns `commit_index`, or the highest commit index that a peer reported if `bug` is
+    /// enabled.
     #[inline]
     fn flip_to_peer_commit_index(&mut self, bug: Bug, commit_index: Slot) -> Slot {
         self.flip_slot(bug, commit_index, commit_index.max(self.librarian.target()))

@@ -22,7 +22,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// The second half of [`Bug::BallotReuseAfterRestart`]: the campaign may use the promised ballot.
+    /// The second half of [`Bug::BallotReuseAfterRestart`]: the campaign may use the promised
+    /// ballot.
     #[inline]
     pub(in crate::replica) fn bug_ballot_reuse_is_allowed(
         &mut self,
@@ -134,7 +135,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         true
     }
 
-    /// The leader's half of [`Bug::TimerResetByDeposedLeader`]: a reject counts as a heartbeat reply.
+    /// The leader's half of [`Bug::TimerResetByDeposedLeader`]: a reject counts as a heartbeat
+    /// reply.
     #[inline]
     pub(in crate::replica) fn bug_deposed_leader_ignores_reject(
         &mut self,

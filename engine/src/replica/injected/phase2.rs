@@ -181,7 +181,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .flip_with(Bug::LearnedSlotKeepsItsPlace, false, is_in_flight)
     }
 
-    /// Fills the slots that [`Bug::CommitOverHole`] skipped with no-ops, so that the run can continue.
+    /// Fills the slots that [`Bug::CommitOverHole`] skipped with no-ops, so that the run can
+    /// continue.
     #[inline]
     pub(in crate::replica) fn bug_pad_skipped_slots(&mut self, slot: Slot) {
         while self.librarian.end() < slot {

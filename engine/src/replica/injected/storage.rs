@@ -37,7 +37,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Keeps only the values after the second newest snapshot, although a peer fetches an older one.
+    /// Keeps only the values after the second newest snapshot, although a peer fetches an older
+    /// one.
     #[inline]
     pub(in crate::replica) fn bug_snapshot_restart_loop(&mut self, kept_from: Slot) -> Slot {
         let second_newest = self.snapshots.durable.iter().nth_back(1);

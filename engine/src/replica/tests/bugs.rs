@@ -11,7 +11,7 @@ const RIVAL: Ballot = Ballot {
 };
 
 #[test]
-fn a_heartbeat_of_the_promised_round_and_a_lower_node_is_refused() {
+fn heartbeat_at_a_lower_ballot_of_the_same_round_is_rejected() {
     let refused = |bug| {
         let (mut replica, mut fx) = replica(bug);
         replica.probe = Full::without_contracts(bug);
@@ -28,7 +28,7 @@ fn a_heartbeat_of_the_promised_round_and_a_lower_node_is_refused() {
 }
 
 #[test]
-fn a_candidate_that_lags_is_promised() {
+fn lagging_candidate_gets_a_promise() {
     let promised = |bug| {
         let (mut replica, mut fx) = replica(bug);
         replica.learner.resume(Slot(3), &mut replica.probe);
@@ -40,7 +40,7 @@ fn a_candidate_that_lags_is_promised() {
 }
 
 #[test]
-fn who_is_refused_asks_higher_the_next_time() {
+fn refused_pre_vote_raises_the_next_ballot() {
     let seen = |bug| {
         let (mut replica, mut fx) = replica(bug);
         replica.on_canvass_reply(NOW, NodeId(2), BALLOT, false, (RIVAL, Slot(0)), &mut fx);
@@ -51,7 +51,7 @@ fn who_is_refused_asks_higher_the_next_time() {
 }
 
 #[test]
-fn a_request_of_an_earlier_leadership_is_proposed_when_it_comes_again() {
+fn retry_of_a_request_from_an_earlier_ballot_is_proposed() {
     let proposed = |bug| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
         let (session, sequence) = (SessionId(1), Sequence(0));
@@ -72,7 +72,7 @@ fn a_request_of_an_earlier_leadership_is_proposed_when_it_comes_again() {
 }
 
 #[test]
-fn half_of_the_nodes_choose_nothing() {
+fn half_of_the_replicas_are_not_a_quorum() {
     let chosen = |bug| {
         let config = Config::new(ClusterId(1), NodeId(0), 4);
         let mut replica = Replica::new(
@@ -102,7 +102,7 @@ fn half_of_the_nodes_choose_nothing() {
 }
 
 #[test]
-fn a_session_that_another_client_asked_for_elsewhere_is_not_given_away() {
+fn session_is_not_given_to_another_client_with_the_same_nonce() {
     let answered = |bug, node| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
         let nonce = 5;
@@ -117,13 +117,13 @@ fn a_session_that_another_client_asked_for_elsewhere_is_not_given_away() {
         replica.apply(NOW, Slot(0), &batch.finish(), &mut fx);
         fx.replies.len()
     };
-    assert_eq!(answered(None, 0), 1, "its own");
+    assert_eq!(answered(None, 0), 1, "the client's own registration");
     assert_eq!(answered(None, 1), 0);
     assert_eq!(answered(Some(Bug::OneNonceOneSession), 1), 1);
 }
 
 #[test]
-fn a_session_is_not_closed_before_its_client_could_use_it() {
+fn unused_session_is_not_evicted_during_its_grace_period() {
     // Client 2 registers, and `later` milliseconds afterwards `client` does.
     let refused = |bug, is_used, client, later: u64| {
         let (mut replica, mut fx) = leader(bug, Slot(0));
@@ -154,18 +154,18 @@ fn a_session_is_not_closed_before_its_client_could_use_it() {
         ask(client, 300 + later)
     };
     assert!(refused(None, false, 3, 299));
-    assert!(!refused(None, false, 3, 300), "it had its time");
-    assert!(!refused(None, false, 1, 0), "it is this client's");
-    assert!(!refused(None, true, 2, 0), "it was used");
+    assert!(!refused(None, false, 3, 300), "the grace period is over");
+    assert!(!refused(None, false, 1, 0), "the client retries its own");
+    assert!(!refused(None, true, 2, 0), "the session was used");
     assert!(
         refused(None, true, 3, 0),
-        "the second client gets its place"
+        "the new session of client 2 would be evicted"
     );
     assert!(!refused(Some(Bug::UnusedSessionEvicted), false, 3, 0));
 }
 
 #[test]
-fn a_session_with_a_command_under_way_is_not_idle() {
+fn session_with_a_pending_command_is_not_idle() {
     let refused = |is_busy| {
         let (mut replica, mut fx) = leader(None, Slot(0));
         replica.executor = Executor::new(KeyValue::default(), 2, 0);
@@ -199,8 +199,5 @@ fn a_session_with_a_command_under_way_is_not_idle() {
         !fx.replies.is_empty()
     };
     assert!(!refused(false));
-    assert!(
-        refused(true),
-        "the other one would go, and nobody has used it"
-    );
+    assert!(refused(true), "the unused session would be evicted instead");
 }

@@ -54,7 +54,7 @@ impl Pair {
     }
 
     /// Runs both replicas for `seconds`.
-    fn go_on(&mut self, seconds: u64) {
+    fn run_for(&mut self, seconds: u64) {
         for _ in 0..100 * seconds {
             self.settle();
             self.now.mono = self.now.mono + Span::from_millis(10);
@@ -68,8 +68,8 @@ impl Pair {
     fn settle(&mut self) {
         let now = self.now;
         let wants_more = |fx: &Effects| {
-            let (told, logs) = (!fx.sends.is_empty(), !fx.records.is_empty());
-            told || logs || fx.promise.is_some() || fx.snapshot.is_some() || fx.halt.is_some()
+            let (sends_any, logs) = (!fx.sends.is_empty(), !fx.records.is_empty());
+            sends_any || logs || fx.promise.is_some() || fx.snapshot.is_some() || fx.halt.is_some()
         };
         while let Some(node) = self.effects.iter().position(wants_more) {
             let done = std::mem::take(&mut self.effects[node]);
@@ -85,7 +85,10 @@ impl Pair {
             if let Some(snapshot) = done.snapshot {
                 replica.on_saved(now.mono, snapshot.below, fx);
             }
-            let (other, from) = (1 - node, NodeId(u8::try_from(node).expect("one of two")));
+            let (other, from) = (
+                1 - node,
+                NodeId(u8::try_from(node).expect("the index is 0 or 1")),
+            );
             for (to, message) in done.sends {
                 if to == To::Peers || to == To::One(NodeId(1 - from.0)) {
                     let fx = &mut self.effects[other];
@@ -97,10 +100,10 @@ impl Pair {
 }
 
 #[test]
-fn a_majority_of_damaged_nodes_repair_each_other() {
+fn majority_of_corrupt_replicas_repair_each_other() {
     let mut pair = Pair::boot([without(1), without(3)]);
     assert!(pair.replicas.iter().all(Replica::has_lost_votes));
-    pair.go_on(10);
+    pair.run_for(10);
     for replica in &pair.replicas {
         assert!(!replica.has_lost_votes());
         // Slot 5 was uncommitted, so the next leader must recover it.
@@ -109,7 +112,7 @@ fn a_majority_of_damaged_nodes_repair_each_other() {
 }
 
 #[test]
-fn open_votes_that_are_left_go_into_the_new_log() {
+fn surviving_uncommitted_accepts_are_copied_to_the_new_log() {
     let is_there = |bug| {
         let (_, fx) = booted(bug, without(1));
         let about = |record: &Record| matches!(record, Record::Vote { slot: Slot(5), .. });

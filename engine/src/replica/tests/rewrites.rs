@@ -5,7 +5,7 @@ use crate::effects::Rewritten;
 
 /// Durably accepts slots 1 and 2 at a peer's next ballot, and clears the records of those accepts
 /// from `fx`.
-fn votes_anew(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects) -> Ballot {
+fn accept_at_next_ballot(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects) -> Ballot {
     let ballot = replica.acceptor.promised().next_for(NodeId(1));
     replica.acceptor.on_prepare(ballot, &mut replica.probe);
     replica
@@ -25,14 +25,14 @@ fn durable(replica: &mut Replica<KeyValue, Full>, fx: &mut Effects) {
 }
 
 #[test]
-fn eight_segments_of_overruled_votes_make_way_for_a_snapshot() {
+fn eight_segments_of_superseded_accepts_trigger_a_rewrite_and_a_snapshot() {
     let (mut replica, mut fx) = replica(None);
     replica.config.segment_bytes = replica.config.block_bytes;
     for _ in 0..9 {
-        votes_anew(&mut replica, &mut fx);
+        accept_at_next_ballot(&mut replica, &mut fx);
         assert_eq!(fx.rewritten, None);
     }
-    let ballot = votes_anew(&mut replica, &mut fx);
+    let ballot = accept_at_next_ballot(&mut replica, &mut fx);
     let vote = |slot| Record::Vote {
         slot: Slot(slot),
         ballot,
@@ -40,19 +40,19 @@ fn eight_segments_of_overruled_votes_make_way_for_a_snapshot() {
     };
     assert_eq!(fx.records, [vote(1), vote(2)]);
     let Some(Rewritten { from, last }) = fx.rewritten.take() else {
-        panic!("the log is not told");
+        panic!("the rewrite is not reported");
     };
     assert_eq!(from, Slot(0));
     replica.on_durable(CLOCKS, Lsn(last.0 - 1), &mut fx);
-    assert_eq!(fx.snapshot, None, "it would need the old votes");
+    assert_eq!(fx.snapshot, None, "the rewrite is not durable yet");
     replica.on_durable(CLOCKS, last, &mut fx);
     assert!(fx.snapshot.is_some() && fx.rewritten.is_none());
 }
 
 /// Returns the rewrite of a replica that accepted slots 1 and 2, then learned another value for 2.
-fn rewritten_with_an_overruled_vote() -> (Ballot, Vec<Record>) {
+fn rewrite_with_superseded_accept() -> (Ballot, Vec<Record>) {
     let (mut replica, mut fx) = replica(None);
-    let ballot = votes_anew(&mut replica, &mut fx);
+    let ballot = accept_at_next_ballot(&mut replica, &mut fx);
     replica.learn(NOW, Slot(2), Value([1].into()), &mut fx);
     fx.records.clear();
     replica.clean(&mut fx);
@@ -69,21 +69,21 @@ fn booted_from(promised: Ballot, records: Vec<Record>) -> (Replica<KeyValue, Ful
 }
 
 #[test]
-fn what_was_rewritten_is_all_that_a_promise_needs() {
-    let (ballot, records) = rewritten_with_an_overruled_vote();
+fn rewritten_records_suffice_for_a_promise() {
+    let (ballot, records) = rewrite_with_superseded_accept();
     let (mut replica, mut fx) = booted_from(ballot, records);
     replica.on_prepare(NOW, ballot.node, ballot, Slot(0), &mut fx);
     replica.on_prepare(NOW, ballot.node, ballot, Slot(2), &mut fx);
-    let told = fx.sends.iter().filter_map(|(_, message)| match message {
+    let reported = fx.sends.iter().filter_map(|(_, message)| match message {
         Message::Promise { votes, .. } => votes.first().map(|vote| (vote.slot, vote.chosen)),
         _ => None,
     });
-    assert!(told.eq([(Slot(1), false), (Slot(2), true)]));
+    assert!(reported.eq([(Slot(1), false), (Slot(2), true)]));
 }
 
 #[test]
-fn behind_a_rewrite_that_was_cut_short_the_chosen_value_is_recorded_again() {
-    let (ballot, mut records) = rewritten_with_an_overruled_vote();
+fn chosen_value_is_logged_again_after_an_interrupted_rewrite() {
+    let (ballot, mut records) = rewrite_with_superseded_accept();
     // The log holds the earlier `Learned` record, followed by only the accepts of the rewrite.
     records.rotate_right(1);
     let learned = records[0].clone();

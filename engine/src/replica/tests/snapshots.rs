@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_snapshot_that_does_without_a_damaged_file_follows_as_soon_as_there_can_be_one() {
+fn corruption_triggers_a_snapshot_once_enough_is_applied() {
     let (mut replica, mut fx) = replica(None);
     let saved = |replica: &mut Replica<_, _>, fx: &mut Effects| {
         let below = fx.snapshot.take()?.below;
@@ -14,7 +14,7 @@ fn a_snapshot_that_does_without_a_damaged_file_follows_as_soon_as_there_can_be_o
     assert_eq!(
         saved(&mut replica, &mut fx),
         Some(0),
-        "that is all there is"
+        "no slot is applied yet"
     );
     for (slot, expected) in [(0, None), (1, Some(2)), (2, None)] {
         replica.learn(NOW, Slot(slot), Value::noop(), &mut fx);
@@ -24,7 +24,7 @@ fn a_snapshot_that_does_without_a_damaged_file_follows_as_soon_as_there_can_be_o
 }
 
 #[test]
-fn a_snapshot_that_is_wanted_waits_for_the_one_under_way() {
+fn snapshot_for_corruption_waits_for_the_snapshot_in_progress() {
     let (mut replica, mut fx) = replica(None);
     replica.on_damage(Slot(0), &mut fx);
     replica.on_damage(Slot(1), &mut fx);
@@ -33,7 +33,7 @@ fn a_snapshot_that_is_wanted_waits_for_the_one_under_way() {
         replica.advance(NOW, &mut fx);
     }
     for expected in [0, 2] {
-        let snapshot = fx.snapshot.take().expect("one is on its way");
+        let snapshot = fx.snapshot.take().expect("a snapshot is being saved");
         assert_eq!(snapshot.below, Slot(expected));
         replica.on_saved(NOW, snapshot.below, &mut fx);
     }
@@ -41,21 +41,21 @@ fn a_snapshot_that_is_wanted_waits_for_the_one_under_way() {
 }
 
 #[test]
-fn a_snapshot_that_was_on_its_way_makes_up_for_no_damage() {
+fn snapshot_already_being_saved_does_not_replace_corrupt_data() {
     let (mut replica, mut fx) = replica(None);
     replica.on_snapshot(&mut fx);
-    fx.snapshot.take().expect("one was wanted");
+    fx.snapshot.take().expect("a snapshot was requested");
     replica.on_damage(Slot(0), &mut fx);
     assert_eq!(fx.snapshot, None);
     replica.on_saved(NOW, Slot(0), &mut fx);
     assert!(
         fx.snapshot.is_some(),
-        "the log may begin with what is damaged"
+        "the first snapshot may depend on the corrupt segment"
     );
 }
 
 #[test]
-fn a_large_state_is_written_down_in_many_steps_at_once() {
+fn large_state_is_serialised_in_consecutive_steps() {
     let (mut replica, mut fx) = replica(None);
     let mut state = KeyValue::new();
     for key in 0..300u16 {
@@ -69,7 +69,11 @@ fn a_large_state_is_written_down_in_many_steps_at_once() {
     let mut steps = 0;
     while fx.snapshot.is_none() {
         assert!(replica.awaits_snapshot() && !replica.is_saving());
-        assert_eq!(replica.deadline(), Some(Mono(0)), "it goes on at once");
+        assert_eq!(
+            replica.deadline(),
+            Some(Mono(0)),
+            "the next step is due at once"
+        );
         replica.on_snapshot(&mut fx);
         replica.on_deadline(CLOCKS, &mut fx);
         steps += 1;
@@ -79,7 +83,7 @@ fn a_large_state_is_written_down_in_many_steps_at_once() {
 }
 
 #[test]
-fn no_snapshot_is_due_where_none_are_wanted() {
+fn no_snapshot_is_due_when_both_limits_are_zero() {
     let (mut replica, _) = replica(None);
     (replica.config.snapshot_slots, replica.config.snapshot_bytes) = (0, 0);
     assert!(!replica.count_for_snapshot(&Value([1].into())));
@@ -87,7 +91,7 @@ fn no_snapshot_is_due_where_none_are_wanted() {
 
 #[test]
 #[should_panic(expected = "contract DueSnapshotIsTaken")]
-fn a_leader_that_takes_no_snapshots_breaks_a_contract() {
+fn skipping_a_due_snapshot_fails_an_assertion() {
     let (mut replica, mut fx) = leader(Some(Bug::LeaderTakesNoSnapshots), Slot(0));
     replica.config.snapshot_slots = 1;
     let probe = &mut replica.probe;
@@ -105,20 +109,20 @@ fn saving() -> (Replica<KeyValue, Full>, Effects, Snapshot) {
 
 #[test]
 #[should_panic(expected = "contract LocalSnapshotIsNotInterrupted")]
-fn a_snapshot_that_is_begun_anew_breaks_a_contract() {
+fn replacing_a_snapshot_in_progress_fails_an_assertion() {
     let (mut replica, mut fx, snapshot) = saving();
     replica.save(snapshot, &mut fx);
 }
 
 #[test]
 #[should_panic(expected = "contract NoInstallDuringSnapshotWrite")]
-fn a_snapshot_that_is_installed_while_one_is_written_breaks_a_contract() {
+fn installing_during_a_snapshot_write_fails_an_assertion() {
     let (mut replica, mut fx, snapshot) = saving();
     replica.install(NOW, &snapshot, &mut fx);
 }
 
 #[test]
-fn who_starts_from_a_snapshot_that_its_log_knows_nothing_of_logs_that() {
+fn starting_from_a_snapshot_ahead_of_the_log_is_logged() {
     let first = |records: Vec<Record>| {
         let (mut source, mut fx) = replica(None);
         (0..9).for_each(|slot| source.learn(NOW, Slot(slot), Value::noop(), &mut fx));
@@ -139,18 +143,18 @@ fn who_starts_from_a_snapshot_that_its_log_knows_nothing_of_logs_that() {
 }
 
 #[test]
-fn the_log_says_as_much_as_a_snapshot_does() {
+fn snapshot_logs_its_commit_index() {
     let (mut replica, mut fx) = replica(None);
     (0..3).for_each(|slot| replica.learn(NOW, Slot(slot), Value::noop(), &mut fx));
     replica.advance(NOW, &mut fx);
     replica.on_snapshot(&mut fx);
-    let slot = fx.snapshot.expect("one was wanted").below;
+    let slot = fx.snapshot.expect("a snapshot was requested").below;
     let last = fx.records.last();
     assert_eq!(last, Some(&Record::ChosenBelow { slot, end: slot }));
 }
 
 #[test]
-fn a_part_that_comes_twice_is_asked_on_from_once() {
+fn duplicate_chunk_triggers_no_request() {
     let (mut replica, mut fx) = replica(None);
     let part = |at: u64| Message::SnapshotPart {
         below: Slot(9),
@@ -169,13 +173,13 @@ fn a_part_that_comes_twice_is_asked_on_from_once() {
     };
     // A chunk is used whichever peer sends it, since the source may have changed.
     assert_eq!(asked(2, 0), Some(Some(10)));
-    assert_eq!(asked(2, 0), None, "a copy");
+    assert_eq!(asked(2, 0), None, "a duplicate");
     assert_eq!(asked(1, 10), Some(Some(20)));
     assert_eq!(asked(2, 10), None);
 }
 
 #[test]
-fn a_download_outlives_a_time_in_which_nobody_answers() {
+fn stalled_download_is_retried_before_switching_snapshots() {
     let (mut replica, mut fx) = replica(None);
     let part = |below, at| Message::SnapshotPart {
         below: Slot(below),
@@ -203,7 +207,7 @@ fn a_download_outlives_a_time_in_which_nobody_answers() {
 }
 
 #[test]
-fn a_snapshot_that_its_state_machine_cannot_read_halts_a_node() {
+fn undecodable_snapshot_halts_the_replica() {
     let (mut replica, mut fx) = replica(None);
     let snapshot = Snapshot::new(Slot(9), vec![7; 5]);
     let part = Message::SnapshotPart {
@@ -218,7 +222,7 @@ fn a_snapshot_that_its_state_machine_cannot_read_halts_a_node() {
 }
 
 #[test]
-fn who_has_just_what_the_older_snapshot_says_is_offered_the_newest() {
+fn request_for_compacted_slots_is_offered_the_newest_snapshot() {
     let (mut replica, mut fx) = replica(None);
     for below in [4, 8] {
         let snapshot = replica.executor.save(&mut replica.probe);

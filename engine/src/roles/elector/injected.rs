@@ -11,8 +11,8 @@ use crate::time::{Mono, Span};
 const BUGGY_BACKOFF_MAX: u32 = 16;
 
 impl Elector {
-    /// Whether this replica is a follower without a leader and has not campaigned since startup. Only
-    /// [`Bug::BallotReuseAfterRestart`] uses this.
+    /// Whether this replica is a follower without a leader and has not campaigned since startup.
+    /// Only [`Bug::BallotReuseAfterRestart`] uses this.
     #[must_use]
     pub fn is_fresh(&self) -> bool {
         self.stand == Stand::Following && self.leader.is_none() && self.campaigned == Ballot::ZERO

@@ -194,7 +194,8 @@ pub(super) fn bug_dedup_in_leader_memory(
     probe.flip(Bug::DedupInLeaderMemory, false, slot < led_from)
 }
 
-/// Hides the cached reply from the apply path, for the two bugs that deduplicate only at the leader.
+/// Hides the cached reply from the apply path, for the two bugs that deduplicate only at the
+/// leader.
 #[inline]
 pub(super) fn bug_no_dedup_at_apply<'a>(
     cached: Option<&'a Answer>,

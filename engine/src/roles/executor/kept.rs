@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_result_of_any_length_is_told_as_it_was() {
+    fn results_of_any_length_are_returned_unchanged() {
         let mut last = Last::default();
         for length in (0..20).chain([0, 1, 1]) {
             let result: Vec<u8> = (0..length).map(|at| at * 13).collect();
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_long_results_are_held_once() {
+    fn equal_long_results_share_their_bytes() {
         let mut last = Last::default();
         let [one, two] = [(); 2].map(|()| last.keep(&[7; 100]));
         assert_eq!(one.as_ptr(), two.as_ptr());

@@ -143,7 +143,7 @@ impl<M: StateMachine> Executor<M> {
         Ok(Self {
             machine: M::load(from.rest()).ok_or(Malformed::Unknown("state"))?,
             sum: digests.fold(0, u64::wrapping_add),
-            idle: Idle::of(sessions.iter().map(|(id, one)| (one.active, *id))),
+            idle: Idle::of(sessions.iter().map(|(id, session)| (session.active, *id))),
             sessions,
             unused,
             sessions_max,

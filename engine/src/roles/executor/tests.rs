@@ -21,12 +21,12 @@ const fn register(client: u64) -> Command<'static> {
     }
 }
 
-struct Bench {
+struct Fixture {
     executor: Executor<KeyValue>,
     slot: u64,
 }
 
-impl Bench {
+impl Fixture {
     fn new(sessions: usize) -> Self {
         Self {
             executor: Executor::new(KeyValue::new(), sessions, 0),
@@ -89,137 +89,141 @@ impl Bench {
 }
 
 #[test]
-fn a_request_is_executed_once_and_answered_as_the_first_time() {
-    let mut bench = Bench::new(4);
-    let session = bench.register();
-    let first = bench.append(session, 0, 0, b"a");
-    bench.append(session, 1, 0, b"b");
-    assert_eq!(bench.append(session, 0, 0, b"a"), first);
-    assert_eq!(bench.line(), b"ab");
+fn duplicate_request_gets_the_original_reply() {
+    let mut fixture = Fixture::new(4);
+    let session = fixture.register();
+    let first = fixture.append(session, 0, 0, b"a");
+    fixture.append(session, 1, 0, b"b");
+    assert_eq!(fixture.append(session, 0, 0, b"a"), first);
+    assert_eq!(fixture.line(), b"ab");
     assert_eq!(
-        bench.append(session, 3, 2, b"d"),
-        bench.append(session, 3, 2, b"d"),
-        "out of order is in order"
+        fixture.append(session, 3, 2, b"d"),
+        fixture.append(session, 3, 2, b"d"),
+        "a request that skips a sequence number is deduplicated too"
     );
     assert_eq!(
-        bench.append(session, 0, 0, b"a"),
+        fixture.append(session, 0, 0, b"a"),
         Outcome::SessionGone,
-        "what was acknowledged is forgotten, and never executed again"
+        "an acknowledged request is never executed again"
     );
 }
 
 #[test]
-fn the_idlest_session_is_known_whoever_comes_and_goes() {
-    let (mut bench, mut open) = (Bench::new(5), VecDeque::new());
-    let mut dice = Dice::new([3; 32]);
+fn eviction_order_stays_correct_and_bounded_under_random_use() {
+    let (mut fixture, mut open) = (Fixture::new(5), VecDeque::new());
+    let mut rng = Dice::new([3; 32]);
     for sequence in 0..5000 {
-        let pick = dice.between(Span(0), Span(9)).0;
+        let pick = rng.between(Span(0), Span(9)).0;
         match open.get(pick as usize) {
             // An assertion checks each eviction against all sessions.
-            None => open.push_front(bench.register()),
+            None => open.push_front(fixture.register()),
             Some(session) => {
-                bench.append(*session, sequence, sequence, b"a");
+                fixture.append(*session, sequence, sequence, b"a");
             }
         }
         open.truncate(6);
-        assert!(bench.executor.idle.entries() <= 75);
+        assert!(fixture.executor.idle.entries() <= 75);
     }
 }
 
 #[test]
-fn the_session_idle_longest_is_evicted() {
-    let mut bench = Bench::new(2);
-    let (one, two) = (bench.register(), bench.register());
-    bench.append(one, 0, 0, b"a");
-    let three = bench.register();
-    assert_eq!(bench.append(two, 0, 0, b"x"), Outcome::SessionGone);
-    assert!(bench.executor.knows(one) && bench.executor.knows(three));
+fn least_recently_used_session_is_evicted() {
+    let mut fixture = Fixture::new(2);
+    let (one, two) = (fixture.register(), fixture.register());
+    fixture.append(one, 0, 0, b"a");
+    let three = fixture.register();
+    assert_eq!(fixture.append(two, 0, 0, b"x"), Outcome::SessionGone);
+    assert!(fixture.executor.knows(one) && fixture.executor.knows(three));
 }
 
 #[test]
-fn whoever_asks_again_gets_the_session_that_waits_for_it() {
-    let mut bench = Bench::new(2);
-    let session = bench.register_for(7);
-    assert_eq!(bench.register_for(7), session, "its reply was lost");
+fn repeated_registration_returns_the_unused_session() {
+    let mut fixture = Fixture::new(2);
+    let session = fixture.register_for(7);
+    assert_eq!(
+        fixture.register_for(7),
+        session,
+        "a retry after a lost reply"
+    );
     assert!(matches!(
-        bench.append(session, 0, 0, b"a"),
+        fixture.append(session, 0, 0, b"a"),
         Outcome::Done { .. }
     ));
-    let next = bench.register_for(7);
-    assert_ne!(next, session, "the first is in use");
-    assert_eq!(bench.register_for(7), next);
+    let next = fixture.register_for(7);
+    assert_ne!(next, session, "the first session is in use");
+    assert_eq!(fixture.register_for(7), next);
     assert!(matches!(
-        bench.append(session, 1, 1, b"b"),
+        fixture.append(session, 1, 1, b"b"),
         Outcome::Done { .. }
     ));
 }
 
 #[test]
 #[should_panic(expected = "contract AppliedPrefixIsContiguous")]
-fn a_hole_breaks_a_contract() {
+fn skipping_a_slot_fails_an_assertion() {
     Executor::new(KeyValue::new(), 1, 0).enter(Slot(1), Mono(0), &mut Full::default());
 }
 
 #[test]
 #[should_panic(expected = "contract CommandBelongsToCurrentSlot")]
-fn a_command_of_another_slot_breaks_a_contract() {
+fn command_of_another_slot_fails_an_assertion() {
     Executor::new(KeyValue::new(), 1, 0).apply(Place::default(), register(1), &mut Full::default());
 }
 
 #[test]
 #[should_panic(expected = "contract ReplyInReplyCacheIsAllowed")]
-fn a_reply_of_the_future_breaks_its_contract() {
-    let mut bench = Bench::new(4);
-    let session = bench.register();
-    bench.append(session, 0, 0, b"a");
-    bench.executor.applied_below = Slot(1);
-    bench
+fn cached_reply_of_an_unapplied_slot_fails_an_assertion() {
+    let mut fixture = Fixture::new(4);
+    let session = fixture.register();
+    fixture.append(session, 0, 0, b"a");
+    fixture.executor.applied_below = Slot(1);
+    fixture
         .executor
         .answered(session, Sequence(0), Slot(0), &mut Full::default());
 }
 
 /// Returns a session with two executed requests, and a probe that injects `bug`.
-fn two_done(bug: Bug) -> (Bench, SessionId, Full) {
-    let mut bench = Bench::new(4);
-    let session = bench.register();
-    bench.append(session, 1, 0, b"a");
-    bench.append(session, 2, 0, b"b");
-    (bench, session, Full::new(Some(bug)))
+fn two_done(bug: Bug) -> (Fixture, SessionId, Full) {
+    let mut fixture = Fixture::new(4);
+    let session = fixture.register();
+    fixture.append(session, 1, 0, b"a");
+    fixture.append(session, 2, 0, b"b");
+    (fixture, session, Full::new(Some(bug)))
 }
 
 #[test]
 #[should_panic(expected = "with the cached reply of another request, from slot 2")]
-fn a_reply_to_another_request_breaks_a_contract() {
-    let (bench, session, mut probe) = two_done(Bug::CachedReplyOfWrongSeq);
-    let executor = &bench.executor;
+fn cached_reply_of_another_request_fails_an_assertion() {
+    let (fixture, session, mut probe) = two_done(Bug::CachedReplyOfWrongSeq);
+    let executor = &fixture.executor;
     executor.answered(session, Sequence(1), Slot(0), &mut probe);
 }
 
 #[test]
 #[should_panic(expected = "contract AppliedReplyMatchesRequest")]
-fn a_request_that_ends_as_another_did_breaks_a_contract() {
-    let (mut bench, session, mut probe) = two_done(Bug::SeqSkipCountsAsDup);
-    let (slot, index) = (Slot(bench.slot), 0);
+fn applied_result_of_another_request_fails_an_assertion() {
+    let (mut fixture, session, mut probe) = two_done(Bug::SeqSkipCountsAsDup);
+    let (slot, index) = (Slot(fixture.slot), 0);
     let skipped = Command::Apply {
         session,
         sequence: Sequence(0),
         answered_below: Sequence(0),
         operation: b"c",
     };
-    bench.executor.enter(slot, Mono(0), &mut probe);
+    fixture.executor.enter(slot, Mono(0), &mut probe);
     let place = Place { slot, index };
-    bench.executor.apply(place, skipped, &mut probe);
+    fixture.executor.apply(place, skipped, &mut probe);
 }
 
 #[test]
 #[should_panic(expected = "contract SessionsAreBounded")]
-fn one_session_too_many_breaks_a_contract() {
-    Bench::new(0).register();
+fn exceeding_the_session_limit_fails_an_assertion() {
+    Fixture::new(0).register();
 }
 
 #[test]
 #[should_panic(expected = "contract SessionIdsAreUnique")]
-fn a_session_opened_twice_breaks_a_contract() {
+fn opening_a_session_twice_fails_an_assertion() {
     let mut executor = Executor::new(KeyValue::new(), 4, 0);
     executor.enter(Slot(0), Mono(0), &mut Full::default());
     for client in 0..2 {
@@ -229,11 +233,11 @@ fn a_session_opened_twice_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract ExecutedOnce")]
-fn a_request_executed_twice_breaks_a_contract() {
-    let mut bench = Bench::new(4);
-    let session = bench.register();
+fn executing_a_request_twice_fails_an_assertion() {
+    let mut fixture = Fixture::new(4);
+    let session = fixture.register();
     let mut probe = Full::new(Some(Bug::DedupAtProposeOnly));
-    bench.executor.enter(Slot(1), Mono(0), &mut probe);
+    fixture.executor.enter(Slot(1), Mono(0), &mut probe);
     for _ in 0..2 {
         let command = Command::Apply {
             session,
@@ -241,7 +245,7 @@ fn a_request_executed_twice_breaks_a_contract() {
             answered_below: Sequence(0),
             operation: b"a",
         };
-        bench.executor.apply(
+        fixture.executor.apply(
             Place {
                 slot: Slot(1),
                 index: 0,
@@ -251,13 +255,14 @@ fn a_request_executed_twice_breaks_a_contract() {
         );
     }
 }
+
 #[test]
-fn a_session_that_was_evicted_stays_closed_unless_the_bug_opens_it_again() {
+fn evicted_session_stays_closed_unless_the_bug_is_injected() {
     for (bug, closed) in [(None, true), (Some(Bug::EvictedSessionReopened), false)] {
-        let (mut bench, mut probe) = (Bench::new(1), Full::without_contracts(bug));
-        let (session, other) = (bench.register(), bench.register());
-        assert!(!bench.executor.knows(session) && bench.executor.knows(other));
-        bench.executor.enter(Slot(2), Mono(0), &mut probe);
+        let (mut fixture, mut probe) = (Fixture::new(1), Full::without_contracts(bug));
+        let (session, other) = (fixture.register(), fixture.register());
+        assert!(!fixture.executor.knows(session) && fixture.executor.knows(other));
+        fixture.executor.enter(Slot(2), Mono(0), &mut probe);
         let place = Place {
             slot: Slot(2),
             index: 0,
@@ -268,41 +273,41 @@ fn a_session_that_was_evicted_stays_closed_unless_the_bug_opens_it_again() {
             answered_below: Sequence(0),
             operation: b"a",
         };
-        let ended = bench.executor.apply(place, again, &mut probe);
+        let ended = fixture.executor.apply(place, again, &mut probe);
         assert_eq!(ended == Ending::Gone, closed);
     }
 }
 
 #[test]
-fn a_session_that_is_full_goes_on_once_its_client_has_had_its_replies() {
-    let mut bench = Bench::new(4);
-    let session = bench.register();
+fn full_session_continues_once_replies_are_acknowledged() {
+    let mut fixture = Fixture::new(4);
+    let session = fixture.register();
     for sequence in 0..PIPELINE_MAX as u64 {
         assert!(matches!(
-            bench.append(session, sequence, 0, b"a"),
+            fixture.append(session, sequence, 0, b"a"),
             Outcome::Done { .. }
         ));
     }
     let next = PIPELINE_MAX as u64;
-    assert_eq!(bench.append(session, next, 0, b"b"), Outcome::SessionGone);
+    assert_eq!(fixture.append(session, next, 0, b"b"), Outcome::SessionGone);
     // The same request again, now acknowledging all earlier replies.
     assert!(matches!(
-        bench.append(session, next, next, b"b"),
+        fixture.append(session, next, next, b"b"),
         Outcome::Done { .. }
     ));
-    assert!(bench.line().ends_with(b"ab"));
+    assert!(fixture.line().ends_with(b"ab"));
 }
 
 #[test]
-fn a_session_keeps_results_of_so_many_bytes() {
-    let mut bench = Bench::new(4);
-    let session = bench.register();
+fn cached_results_are_bounded_in_bytes() {
+    let mut fixture = Fixture::new(4);
+    let session = fixture.register();
     let half = vec![b'a'; RESULTS_MAX / 2];
-    bench.append(session, 0, 0, &half);
+    fixture.append(session, 0, 0, &half);
     let mut operation = Vec::new();
     Operation::Get { key: b"line" }.encode(&mut operation);
     let mut get = |sequence, answered_below| {
-        bench.run(Command::Apply {
+        fixture.run(Command::Apply {
             session,
             sequence: Sequence(sequence),
             answered_below: Sequence(answered_below),
@@ -315,32 +320,39 @@ fn a_session_keeps_results_of_so_many_bytes() {
 }
 
 #[test]
-fn what_is_saved_goes_on_as_if_nothing_had_happened() {
-    let mut bench = Bench::new(3);
-    let (one, other) = (bench.register(), bench.register());
-    bench.append(one, 0, 0, b"a");
-    bench.append(one, 3, 1, b"b");
-    bench.register();
-    let saved = bench.executor.save(&mut ());
-    let executor = Executor::load(&saved.state, 3, 7).expect("it was saved");
+fn loaded_executor_behaves_like_the_original() {
+    let mut fixture = Fixture::new(3);
+    let (one, other) = (fixture.register(), fixture.register());
+    fixture.append(one, 0, 0, b"a");
+    fixture.append(one, 3, 1, b"b");
+    fixture.register();
+    let saved = fixture.executor.save(&mut ());
+    let executor = Executor::load(&saved.state, 3, 7).expect("the snapshot is valid");
     assert_eq!(executor.save(&mut ()), saved);
-    assert_eq!(executor.digest(), bench.executor.digest());
-    let mut loaded = Bench {
+    assert_eq!(executor.digest(), fixture.executor.digest());
+    let mut loaded = Fixture {
         executor,
-        slot: bench.slot,
+        slot: fixture.slot,
     };
-    for bench in [&mut bench, &mut loaded] {
-        let slot = bench.slot;
+    for fixture in [&mut fixture, &mut loaded] {
+        let slot = fixture.slot;
         assert!(matches!(
-            bench.append(one, 3, 1, b"b"),
+            fixture.append(one, 3, 1, b"b"),
             Outcome::Done { place, .. } if place.slot < Slot(slot)
         ));
-        assert_eq!(bench.register_for(1), other, "it waits for this client");
-        bench.append(other, 0, 0, b"c");
-        bench.register();
-        assert_eq!(bench.line(), b"abc");
+        assert_eq!(
+            fixture.register_for(1),
+            other,
+            "the session is still unused"
+        );
+        fixture.append(other, 0, 0, b"c");
+        fixture.register();
+        assert_eq!(fixture.line(), b"abc");
     }
-    assert_eq!(bench.executor.save(&mut ()), loaded.executor.save(&mut ()));
+    assert_eq!(
+        fixture.executor.save(&mut ()),
+        loaded.executor.save(&mut ())
+    );
     for length in 0..saved.state.len() - 1 {
         let cut = Executor::<KeyValue>::load(&saved.state[..length], 3, 7);
         assert!(cut.is_err() || length > 8, "{length}");
@@ -349,36 +361,36 @@ fn what_is_saved_goes_on_as_if_nothing_had_happened() {
 
 #[test]
 fn sessions_are_saved_in_order_of_their_ids() {
-    let mut bench = Bench::new(20);
-    let mut open: Vec<_> = (0..20).map(|_| bench.register()).collect();
+    let mut fixture = Fixture::new(20);
+    let mut open: Vec<_> = (0..20).map(|_| fixture.register()).collect();
     let evicted = open.remove(9);
     for session in &open {
-        bench.append(*session, 0, 0, b"a");
+        fixture.append(*session, 0, 0, b"a");
     }
-    open.push(bench.register());
-    assert!(!bench.executor.knows(evicted));
-    let saved = bench.executor.save(&mut ());
+    open.push(fixture.register());
+    assert!(!fixture.executor.knows(evicted));
+    let saved = fixture.executor.save(&mut ());
     let mut from = Reader::new(&saved.state[8 + 4..]);
-    let mut next = || saved::session(&mut from).expect("it was saved").0;
+    let mut next = || saved::session(&mut from).expect("the snapshot is valid").0;
     let found: Vec<_> = open.iter().map(|_| next()).collect();
     assert_eq!(found, open);
 }
 
 #[test]
 #[should_panic(expected = "contract SessionsNeedRegistration")]
-fn a_session_that_nobody_asked_for_breaks_a_contract() {
+fn session_without_a_registration_fails_an_assertion() {
     let place = Place {
         slot: Slot(0),
         index: 0,
     };
-    let mut bench = Bench::new(1);
+    let mut fixture = Fixture::new(1);
     let id = SessionId::at(place);
-    bench.executor.open(id, None, place, &mut Full::default());
+    fixture.executor.open(id, None, place, &mut Full::default());
 }
 
 #[test]
 #[should_panic(expected = "contract LeastRecentSessionIsEvicted")]
-fn an_eviction_of_another_session_than_the_idlest_breaks_a_contract() {
+fn evicting_a_recently_used_session_fails_an_assertion() {
     let mut executor = Executor::new(KeyValue::new(), 3, 7);
     let mut probe = Full::new(Some(Bug::EvictionOrderNondeterministic));
     for slot in (0..20).map(Slot) {
@@ -389,33 +401,33 @@ fn an_eviction_of_another_session_than_the_idlest_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract RegistrationReturnsOpenSession")]
-fn a_closed_session_that_is_given_out_breaks_a_contract() {
-    let mut bench = Bench::new(2);
-    let session = bench.register_for(7);
-    bench.executor.sessions.remove(&session);
-    bench.register_for(7);
+fn returning_a_closed_session_fails_an_assertion() {
+    let mut fixture = Fixture::new(2);
+    let session = fixture.register_for(7);
+    fixture.executor.sessions.remove(&session);
+    fixture.register_for(7);
 }
 
 #[test]
 #[should_panic(expected = "contract SessionByteCountIsExact")]
-fn a_session_that_counts_results_which_are_gone_breaks_a_contract() {
-    let mut bench = Bench::new(2);
-    let session = bench.register();
-    let open = bench.executor.sessions.get_mut(&session);
-    open.expect("it was just opened").bytes += 1;
-    bench.append(session, 0, 0, b"a");
+fn wrong_byte_count_of_a_session_fails_an_assertion() {
+    let mut fixture = Fixture::new(2);
+    let session = fixture.register();
+    let open = fixture.executor.sessions.get_mut(&session);
+    open.expect("the session is open").bytes += 1;
+    fixture.append(session, 0, 0, b"a");
 }
 
 #[test]
-fn a_state_that_is_written_down_slowly_is_of_one_moment() {
-    let mut bench = Bench::new(3);
-    let session = bench.register();
-    let put = |bench: &mut Bench, number: u64| {
+fn frozen_state_is_unaffected_by_later_commands() {
+    let mut fixture = Fixture::new(3);
+    let session = fixture.register();
+    let put = |fixture: &mut Fixture, number: u64| {
         let (key, value) = ((number % 300).to_le_bytes(), number.to_le_bytes());
         let (key, value) = (&key[..], &value[..]);
         let mut operation = Vec::new();
         Operation::Put { key, value }.encode(&mut operation);
-        bench.run(Command::Apply {
+        fixture.run(Command::Apply {
             session,
             sequence: Sequence(number),
             answered_below: Sequence(number),
@@ -423,15 +435,15 @@ fn a_state_that_is_written_down_slowly_is_of_one_moment() {
         })
     };
     for number in 0..300 {
-        put(&mut bench, number);
+        put(&mut fixture, number);
     }
-    let saved = bench.executor.save(&mut ());
-    let (mut frozen, mut number) = (bench.executor.freeze(&mut ()), 300);
+    let saved = fixture.executor.save(&mut ());
+    let (mut frozen, mut number) = (fixture.executor.freeze(&mut ()), 300);
     while !frozen.write(100) {
-        put(&mut bench, number);
+        put(&mut fixture, number);
         number += 1;
     }
-    assert!(number > 303, "it takes several steps");
+    assert!(number > 303, "serialising takes several steps");
     assert_eq!(*frozen.snapshot(), saved);
-    assert!(!frozen.is_where(&bench.executor));
+    assert!(!frozen.is_where(&fixture.executor));
 }

@@ -213,7 +213,7 @@ impl Proposer {
             return Vec::new();
         }
         let Phase::Recovering(recovery) = std::mem::take(&mut self.phase) else {
-            unreachable!("it was just looked at")
+            unreachable!("the phase was checked above")
         };
         contract!(
             probe,
@@ -249,14 +249,14 @@ impl Proposer {
             recovered_end: bug_recovered_end_off_by_one(from, end, probe),
             ..Lead::new(ballot, end, pace)
         });
-        let mut plan = Vec::new();
+        let mut recovered = Vec::new();
         for slot in (from.0..end.0).map(Slot) {
             let vote = reported.remove(&slot);
             let vote = injected.bug_phase1_fills_holes_from_own_log(slot, vote, probe);
             match vote {
-                Some(vote) => plan.push(vote),
+                Some(vote) => recovered.push(vote),
                 None if probe.flip(Bug::TakeoverLeavesHoles, false, true) => {}
-                None => plan.push(Vote {
+                None => recovered.push(Vote {
                     slot,
                     ballot: Ballot::ZERO,
                     value: Value::noop(),
@@ -267,10 +267,10 @@ impl Proposer {
         contract!(
             probe,
             EverySlotIsProposed,
-            plan.len() as u64 == end.since(from),
+            recovered.len() as u64 == end.since(from),
             "the leader of ballot {ballot} recovers only {} of the slots in {from}..{end}",
-            plan.len()
+            recovered.len()
         );
-        plan
+        recovered
     }
 }

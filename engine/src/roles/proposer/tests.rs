@@ -46,7 +46,7 @@ fn register(nonce: u64) -> Queued {
 }
 
 #[test]
-fn phase_1_takes_the_highest_vote_and_fills_holes() {
+fn phase_1_takes_the_highest_accept_and_fills_gaps() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.recover(BALLOT, Slot(0), Mono(0));
     let mut hear = |node, from, votes, next| {
@@ -82,14 +82,14 @@ fn phase_1_takes_the_highest_vote_and_fills_holes() {
 }
 
 #[test]
-fn what_nobody_answers_is_sent_again_later_and_later() {
+fn unacknowledged_accepts_back_off() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.usurp(BALLOT, Slot(0));
     let usual = proposer.resend.0;
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     let mut sent = Vec::new();
     while sent.len() < 7 {
-        let now = proposer.deadline().expect("something is on its way");
+        let now = proposer.deadline().expect("a proposal is in flight");
         assert_eq!(proposer.overdue(now, &mut probe).len(), 1);
         sent.push(now.0 / usual);
     }
@@ -97,12 +97,12 @@ fn what_nobody_answers_is_sent_again_later_and_later() {
 }
 
 #[test]
-fn questions_that_nobody_answers_are_asked_later_and_later() {
+fn unanswered_prepares_back_off() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.recover(BALLOT, Slot(0), Mono(0));
     let mut asked = vec![Mono(0)];
     while asked.len() < 9 {
-        let now = proposer.deadline().expect("phase 1 is under way");
+        let now = proposer.deadline().expect("phase 1 is in progress");
         let peers = [NodeId(1)].into_iter();
         assert_eq!(proposer.ask_again(now, peers, &mut probe).len(), 1);
         asked.push(now);
@@ -147,17 +147,17 @@ fn asked(page: impl Fn(usize) -> u64, fetch: u64) -> Vec<u64> {
 }
 
 #[test]
-fn a_promise_waits_longer_and_longer_while_catch_up_keeps_pace_and_goes_on_behind_it() {
+fn promise_pages_wait_while_catch_up_is_fast_enough() {
     assert_eq!(asked(|_| 10, 10), [0, 20, 60, 140, 300, 620, 1000]);
     assert_eq!(
         asked(|_| 10, 19).last(),
         Some(&1900),
-        "half as fast will do"
+        "catch-up at half the speed is enough"
     );
 }
 
 #[test]
-fn a_promise_does_not_wait_for_a_slow_source_because_some_of_its_pages_were_late() {
+fn late_promise_pages_do_not_cause_a_wait_for_slow_catch_up() {
     for late in [&[][..], &[0, 1], &[1], &[20, 40, 60, 80]] {
         let page = |nth| if late.contains(&nth) { 60 } else { 2 };
         let end = asked(page, 50).pop();
@@ -166,7 +166,7 @@ fn a_promise_does_not_wait_for_a_slow_source_because_some_of_its_pages_were_late
 }
 
 #[test]
-fn a_page_that_waits_is_not_asked_for_again_and_waits_no_longer_than_the_candidate() {
+fn waiting_page_is_not_retransmitted_and_waits_at_most_an_election_timeout() {
     let mut proposer = proposer();
     let (patience, now) = (proposer.wait_max, Mono(9 * proposer.wait_max.0));
     proposer.recover(BALLOT, Slot(0), Mono(0));
@@ -180,7 +180,7 @@ fn a_page_that_waits_is_not_asked_for_again_and_waits_no_longer_than_the_candida
 }
 
 #[test]
-fn what_took_long_is_repeated_later_in_both_phases() {
+fn slow_promise_delays_retransmission_in_both_phases() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     let usual = proposer.resend.0;
     proposer.recover(BALLOT, Slot(0), Mono(0));
@@ -193,13 +193,21 @@ fn what_took_long_is_repeated_later_in_both_phases() {
     // The short reply to a repeated prepare arrives first.
     hear(&mut proposer, 3 * usual, 1, 0, Some(1));
     proposer.next_pages(Mono(3 * usual), Slot(0), Slot(0));
-    assert_eq!(proposer.deadline(), Some(Mono(usual)), "it was due already");
+    assert_eq!(
+        proposer.deadline(),
+        Some(Mono(usual)),
+        "the retry is already due"
+    );
     let peers = || [NodeId(1), NodeId(2)].into_iter();
     let again = proposer.ask_again(Mono(3 * usual), peers(), &mut ());
-    assert_eq!(again, [(NodeId(2), Slot(0))], "the other may take longer");
+    assert_eq!(
+        again,
+        [(NodeId(2), Slot(0))],
+        "the slow peer gets more time"
+    );
     assert_eq!(proposer.deadline(), Some(Mono(9 * usual)));
     let whole = hear(&mut proposer, 4 * usual, 1, 0, None);
-    assert_eq!(whole, Progress::Nothing, "one of two has told all");
+    assert_eq!(whole, Progress::Nothing, "one promise is not a quorum");
     assert_eq!(
         hear(&mut proposer, 4 * usual, 2, 0, None),
         Progress::Complete
@@ -210,7 +218,7 @@ fn what_took_long_is_repeated_later_in_both_phases() {
 }
 
 #[test]
-fn a_batch_waits_for_company_until_it_is_full_or_has_waited_enough() {
+fn batch_is_due_when_full_or_after_its_delay() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     (proposer.delay, proposer.batch) = (Span(10), (4, 100));
     proposer.usurp(BALLOT, Slot(0));
@@ -220,26 +228,26 @@ fn a_batch_waits_for_company_until_it_is_full_or_has_waited_enough() {
         ..register(1)
     };
     assert!(proposer.too_large(&command(0, 69)) && !proposer.too_large(&command(0, 68)));
-    proposer.enqueue(command(5, 1)).expect("the queue is long");
+    proposer.enqueue(command(5, 1)).expect("the queue has room");
     assert_eq!(proposer.deadline(), Some(Mono(15)));
     assert_eq!(proposer.batch(Mono(14), &mut probe), None);
     assert!(proposer.batch(Mono(15), &mut probe).is_some());
     for _ in 0..2 {
         proposer
             .enqueue(command(20, 30))
-            .expect("the queue is long");
+            .expect("the queue has room");
     }
     assert!(proposer.batch(Mono(20), &mut probe).is_some());
 }
 
 #[test]
-fn what_a_later_value_has_overtaken_is_soon_sent_again() {
+fn overtaken_proposal_is_retransmitted_early() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.usurp(BALLOT, Slot(0));
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
     let mut now = Mono(0);
     for _ in 0..5 {
-        now = proposer.deadline().expect("it is on its way");
+        now = proposer.deadline().expect("a proposal is in flight");
         proposer.overdue(now, &mut probe);
     }
     let (later, took) = (now + Span(1), Span(3));
@@ -251,12 +259,12 @@ fn what_a_later_value_has_overtaken_is_soon_sent_again() {
 }
 
 #[test]
-fn behind_the_first_value_only_what_a_heartbeat_has_passed_is_taken_for_lost() {
+fn later_proposals_count_as_lost_only_after_a_later_heartbeat_reply() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     let lost = |proposer: &mut Proposer, peer| {
         [0, 1, 2].map(|slot| proposer.sends_again(Slot(slot), NodeId(peer)))
     };
-    assert_eq!(lost(&mut proposer, 1), [false; 3], "nothing is on its way");
+    assert_eq!(lost(&mut proposer, 1), [false; 3], "the window is empty");
     proposer.usurp(BALLOT, Slot(0));
     for (slot, round) in [(0, 5), (1, 5), (2, 6)] {
         proposer.on_heartbeat(round);
@@ -267,19 +275,23 @@ fn behind_the_first_value_only_what_a_heartbeat_has_passed_is_taken_for_lost() {
     proposer.on_heartbeat_reply(NodeId(1), 6);
     proposer.on_heartbeat_reply(NodeId(1), 4);
     assert_eq!(lost(&mut proposer, 1), [true, true, false]);
-    assert_eq!(lost(&mut proposer, 2), [true, false, false], "another link");
+    assert_eq!(lost(&mut proposer, 2), [true, false, false], "another peer");
     proposer.settle(Slot(0), Mono(0));
     assert_eq!(lost(&mut proposer, 2), [false, true, false]);
     proposer.on_heartbeat(7);
     proposer.on_heartbeat_reply(NodeId(1), 7);
     assert_eq!(lost(&mut proposer, 1), [false, true, true]);
-    assert_eq!(lost(&mut proposer, 1), [false, true, false], "a copy waits");
+    assert_eq!(
+        lost(&mut proposer, 1),
+        [false, true, false],
+        "a copy is in flight"
+    );
     proposer.on_heartbeat_reply(NodeId(2), 7);
     assert_eq!(lost(&mut proposer, 2), [false, true, true]);
 }
 
 #[test]
-fn after_a_short_break_all_is_soon_sent_again() {
+fn whole_window_is_retransmitted_soon_after_a_short_outage() {
     let config = Config::new(ClusterId(1), NodeId(0), 3);
     let (mut proposer, mut probe) = (Proposer::new(&config, Incarnation(0)), Full::default());
     proposer.usurp(BALLOT, Slot(0));
@@ -289,20 +301,20 @@ fn after_a_short_break_all_is_soon_sent_again() {
     }
     let (mut sent, mut now) = (0, Mono(0));
     while sent < 16 {
-        now = proposer.deadline().expect("something is on its way");
+        now = proposer.deadline().expect("a proposal is in flight");
         sent += proposer.overdue(now, &mut probe).len();
     }
     assert!(now < Mono(Span::from_millis(200).0), "{now:?}");
 }
 
 #[test]
-fn the_window_and_the_batch_bound_what_is_on_its_way() {
+fn window_and_batch_size_bound_the_commands_in_flight() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.usurp(BALLOT, Slot(0));
     for nonce in 0..7 {
         proposer
             .enqueue(register(nonce))
-            .expect("the queue is long");
+            .expect("the queue has room");
     }
     let mut started = 0;
     while let Some((slot, value)) = proposer.batch(Mono(0), &mut probe) {
@@ -315,18 +327,22 @@ fn the_window_and_the_batch_bound_what_is_on_its_way() {
 }
 
 #[test]
-fn a_leader_waits_for_a_value_that_is_lost_before_it_is_far_away() {
+fn leader_runs_a_bounded_distance_ahead_of_a_lost_accept() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.usurp(BALLOT, Slot(0));
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
-    proposer.enqueue(register(0)).expect("the queue is long");
-    for (chosen, goes_on) in [(REACH_MAX - 2, true), (REACH_MAX - 1, false)] {
+    proposer.enqueue(register(0)).expect("the queue has room");
+    for (chosen, has_room) in [(REACH_MAX - 2, true), (REACH_MAX - 1, false)] {
         proposer.settle(Slot(chosen), Mono(0));
-        assert_eq!(proposer.deadline() == Some(Mono(0)), goes_on, "its alarm");
+        assert_eq!(
+            proposer.deadline() == Some(Mono(0)),
+            has_room,
+            "the deadline"
+        );
         let mut next = proposer.clone();
-        assert_eq!(next.batch(Mono(0), &mut probe).is_some(), goes_on);
+        assert_eq!(next.batch(Mono(0), &mut probe).is_some(), has_room);
         next.propose_again(Slot(chosen + 1), Value::noop());
-        assert_eq!(next.recovered().is_some(), goes_on);
+        assert_eq!(next.recovered().is_some(), has_room);
     }
     proposer.settle(Slot(0), Mono(0));
     assert!(proposer.batch(Mono(0), &mut probe).is_some());
@@ -334,7 +350,7 @@ fn a_leader_waits_for_a_value_that_is_lost_before_it_is_far_away() {
 
 #[test]
 #[should_panic(expected = "contract LeadsWithQuorumOfPromises")]
-fn a_lead_without_a_quorum_breaks_its_contract() {
+fn leading_without_a_quorum_of_promises_fails_an_assertion() {
     let mut proposer = proposer();
     proposer.recover(BALLOT, Slot(0), Mono(0));
     proposer.lead(Slot(0), &three(), &mut Full::default());
@@ -361,12 +377,12 @@ fn recovered(bug: Bug) -> (Proposer, Full) {
     expected = "phase 1 kept a value accepted at ballot 1.r2 for slot 0, although a promise \
                 reported a value accepted at ballot 2.r2"
 )]
-fn a_lower_vote_that_is_kept_breaks_a_contract() {
+fn keeping_a_lower_accept_fails_an_assertion() {
     recovered(Bug::Phase1PicksArbitraryValue);
 }
 
 #[test]
-fn what_is_new_comes_behind_all_that_was_learned_meanwhile() {
+fn new_proposals_follow_the_slots_learned_during_phase_1() {
     let (mut proposer, mut probe) = recovered(Bug::NoAcceptRetransmit);
     let plan: Vec<_> = proposer
         .lead(Slot(3), &three(), &mut probe)
@@ -379,20 +395,20 @@ fn what_is_new_comes_behind_all_that_was_learned_meanwhile() {
 
 #[test]
 #[should_panic(expected = "contract ReportedSlotsAreProposed")]
-fn a_reported_slot_that_is_left_out_breaks_a_contract() {
+fn omitting_a_reported_slot_fails_an_assertion() {
     let (mut proposer, mut probe) = recovered(Bug::NextSlotFromOwnLog);
     proposer.lead(Slot(0), &three(), &mut probe);
 }
 
 #[test]
 #[should_panic(expected = "contract ProposesWhileLeading")]
-fn a_proposal_of_a_follower_breaks_a_contract() {
+fn proposing_as_a_follower_fails_an_assertion() {
     proposer().start(Slot(0), Value::noop(), Mono(0), &mut Full::default());
 }
 
 #[test]
 #[should_panic(expected = "contract NextSlotIsFree")]
-fn a_slot_that_is_taken_breaks_a_contract() {
+fn next_slot_that_is_in_flight_fails_an_assertion() {
     let (mut proposer, mut probe) = (proposer(), Full::default());
     proposer.usurp(BALLOT, Slot(0));
     proposer.start(Slot(0), Value::noop(), Mono(0), &mut probe);
@@ -404,7 +420,7 @@ fn a_slot_that_is_taken_breaks_a_contract() {
 
 #[test]
 #[should_panic(expected = "contract OneValuePerBallotAndSlot")]
-fn two_values_in_a_slot_break_a_contract() {
+fn two_proposals_in_a_slot_fails_an_assertion() {
     let mut proposer = proposer();
     proposer.usurp(BALLOT, Slot(0));
     for _ in 0..2 {
@@ -421,7 +437,7 @@ fn a_command_that_does_not_fit_is_in_the_next_batch() {
         for nonce in 0..2 {
             proposer
                 .enqueue(register(nonce))
-                .expect("the queue is long");
+                .expect("the queue has room");
         }
         proposer.batch(Mono(0), &mut probe);
         proposer.queue.len()
@@ -431,7 +447,7 @@ fn a_command_that_does_not_fit_is_in_the_next_batch() {
 
 #[test]
 #[should_panic(expected = "contract EverySlotIsProposed")]
-fn a_hole_that_is_left_breaks_a_contract() {
+fn leaving_a_gap_after_phase_1_fails_an_assertion() {
     let (mut proposer, mut probe) = (proposer(), Full::new(Some(Bug::TakeoverLeavesHoles)));
     proposer.recover(BALLOT, Slot(0), Mono(0));
     for node in 1..3 {
