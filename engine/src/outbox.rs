@@ -1,7 +1,10 @@
-//! What must wait for a durable record, and nothing else does.
+//! Actions that wait for a durable write. No other part of the replica waits for the disk.
 //!
-//! A promise leaves when the promise is durable; a vote is answered when its record is; a vote at a
-//! ballot above the durable promise is not even cast before the promise is.
+//! - A promise is sent once it is durable.
+//! - An accept is acknowledged once its record is durable.
+//! - An accept above the durable promise is not made until the raised promise is durable.
+
+mod injected;
 
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
@@ -13,14 +16,14 @@ use crate::message::Message;
 use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
-/// What waits for a durable promise.
+/// An action that waits for a durable promise.
 #[derive(Clone, Hash, Debug)]
 pub enum AfterPromise {
     /// Send the promise to the candidate.
     Promise(NodeId, Message),
-    /// This node's own campaign may ask its peers.
+    /// Send the prepare of this replica's own campaign.
     Campaign,
-    /// Consider this accept again.
+    /// Process this accept again.
     Accept {
         /// The proposer.
         from: NodeId,
@@ -32,7 +35,7 @@ pub enum AfterPromise {
 }
 
 impl AfterPromise {
-    /// Whether `other` is the same thing, come again.
+    /// Whether `other` is a retransmission or a newer version of this action.
     fn is_again(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Campaign, Self::Campaign) => true,
@@ -43,18 +46,18 @@ impl AfterPromise {
     }
 }
 
-/// A vote whose record is on its way to the disk.
+/// The acknowledgement of an accept, which waits for the accept's record to become durable.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Ack {
-    /// Who proposed.
+    /// The proposer.
     pub to: NodeId,
-    /// At which ballot.
+    /// The ballot of the accept.
     pub ballot: Ballot,
-    /// In which slot.
+    /// The slot of the accept.
     pub slot: Slot,
 }
 
-/// The one place where answers wait for the disk.
+/// Tracks which writes are durable, and holds the actions that wait for the others.
 #[derive(Clone, Hash, Debug, Default)]
 pub struct Outbox {
     appended: Lsn,
@@ -65,18 +68,18 @@ pub struct Outbox {
     owing: Owing,
 }
 
-/// What the disk owes, as far as looks tell. It is in no hash: how long a disk hangs decides who leads, and
-/// never what is chosen.
+/// The current disk stall, as sampled by [`Outbox::owed_for`]. Excluded from the hash, because a
+/// stall affects only which replica leads, never safety.
 #[derive(Clone, Debug, Default)]
 struct Owing(Option<Debt>);
 
-/// More is owed than what is durable.
+/// A period in which writes were pending and none became durable.
 #[derive(Clone, Copy, Debug)]
 struct Debt {
     durable: (Lsn, Ballot),
-    /// Since when no more became durable.
+    /// When the stall was first observed.
     since: Mono,
-    /// The last record then.
+    /// The last record that had been appended at that time.
     last: Lsn,
 }
 
@@ -85,7 +88,7 @@ impl Hash for Owing {
 }
 
 impl Outbox {
-    /// An outbox of a node that came back with this promise.
+    /// Creates an empty outbox for a replica whose durable promise is `promise`.
     #[must_use]
     pub fn new(promise: Ballot) -> Self {
         Self {
@@ -94,127 +97,125 @@ impl Outbox {
         }
     }
 
-    /// The number of the record that is appended next.
+    /// Counts an appended record and returns its log sequence number.
     pub const fn append(&mut self) -> Lsn {
         self.appended = Lsn(self.appended.0 + 1);
         self.appended
     }
 
-    /// Whether nothing was appended in this boot.
-    #[must_use]
-    pub fn is_untouched(&self) -> bool {
-        self.appended == Lsn(0)
-    }
-
-    /// The highest promise that is durable.
+    /// The highest durable promise.
     #[must_use]
     pub const fn promise(&self) -> Ballot {
         self.promise
     }
 
-    /// Whether a promise of this ballot, or a higher one, is durable.
+    /// Whether the durable promise is at least `ballot`.
     #[must_use]
     pub fn has_promise(&self, ballot: Ballot) -> bool {
         ballot <= self.promise
     }
 
-    /// Whether a record is durable.
+    /// Whether the record `lsn` is durable.
     #[must_use]
     pub fn has_record(&self, lsn: Lsn) -> bool {
         lsn <= self.durable
     }
 
-    /// Whether so much waits for the disk: records, and what has no promise yet.
+    /// Whether the unsynced records and the actions that wait for a promise number at least
+    /// `backlog`.
     #[must_use]
     pub fn holds(&self, backlog: usize) -> bool {
         self.owed() as usize + self.after_promise.len() >= backlog
     }
 
-    /// How many records the disk owes.
+    /// The number of records that are appended but not durable yet.
     #[must_use]
     pub const fn owed(&self) -> u64 {
         self.appended.0 - self.durable.0
     }
 
-    /// Whether a promise is on its way to the disk, and somebody waits for it.
+    /// Whether an action waits for a promise to become durable.
     #[must_use]
     pub fn awaits_promise(&self) -> bool {
         !self.after_promise.is_empty()
     }
 
-    /// For how long the disk has owed records, a promise or `more`, and made none durable, from look to look.
+    /// Returns how long writes have been pending without any becoming durable. Only calls of this
+    /// method sample the state. `more` says that a write outside the outbox is pending too.
     pub fn owed_for(&mut self, now: Mono, more: bool) -> Span {
-        let owes = more || self.durable < self.appended || !self.after_promise.is_empty();
+        let is_pending = more || self.durable < self.appended || !self.after_promise.is_empty();
         let (durable, last) = ((self.durable, self.promise), self.appended);
-        let same = |debt: &Debt| owes && debt.durable == durable;
-        let debt = self.owing.0.filter(same).unwrap_or(Debt {
+        let same = |stall: &Debt| is_pending && stall.durable == durable;
+        let stall = self.owing.0.filter(same).unwrap_or(Debt {
             durable,
             since: now,
             last,
         });
-        self.owing.0 = owes.then_some(debt);
-        now - debt.since
+        self.owing.0 = is_pending.then_some(stall);
+        now - stall.since
     }
 
-    /// The slots of votes that were cast since the disk made anything durable, and wait for it.
+    /// The slots of the unsynced accepts that were made after the current disk stall was first
+    /// observed.
     pub fn cast_meanwhile(&self) -> impl Iterator<Item = Slot> {
-        let last = self.owing.0.map(|debt| debt.last);
+        let last = self.owing.0.map(|stall| stall.last);
         let later = move |(lsn, _): &&(Lsn, Ack)| last.is_some_and(|last| *lsn > last);
         self.acks.iter().filter(later).map(|(_, ack)| ack.slot)
     }
 
-    /// Keeps something until the promise of `ballot` is durable. What comes again takes the place
-    /// of what came first, and what waits for a lower ballot comes too late: this node keeps the higher one.
-    pub fn after_promise<P: Probe>(&mut self, ballot: Ballot, what: AfterPromise, probe: &mut P) {
+    /// Queues an action until the promise of `ballot` is durable. A retransmission replaces the
+    /// queued action. Actions for lower ballots are dropped, because the new promise supersedes
+    /// them.
+    pub fn after_promise<P: Probe>(&mut self, ballot: Ballot, action: AfterPromise, probe: &mut P) {
         contract!(
             probe,
-            WaitsForWhatIsMissing,
+            AwaitedPromiseIsNotDurable,
             ballot > self.promise,
-            "{ballot} is waited for, and {} is durable",
+            "an action waits for the promise of ballot {ballot}, but ballot {} is already durable",
             self.promise
         );
         contract!(
             probe,
-            WhatIsDurableHoldsNobodyUp,
+            DurablePromiseReleasesActions,
             self.after_promise
                 .iter()
                 .all(|(held, _)| *held > self.promise),
-            "something waits for a promise up to {}, which is durable",
+            "an action is still queued although its promise is covered by the durable ballot {}",
             self.promise
         );
         self.after_promise.retain(|(held, _)| *held >= ballot);
         let place = self
             .after_promise
             .iter_mut()
-            .find(|(held, old)| *held == ballot && old.is_again(&what));
+            .find(|(held, old)| *held == ballot && old.is_again(&action));
         match place {
-            Some((_, old)) => *old = what,
-            None => self.after_promise.push_back((ballot, what)),
+            Some((_, old)) => *old = action,
+            None => self.after_promise.push_back((ballot, action)),
         }
     }
 
-    /// Keeps an acknowledgement until the record is durable.
+    /// Queues an acknowledgement until `lsn`, the record that was just appended, is durable.
     pub fn after_record<P: Probe>(&mut self, lsn: Lsn, ack: Ack, probe: &mut P) {
         contract!(
             probe,
-            AnswersWaitForTheirRecord,
+            AckWaitsForItsRecord,
             lsn == self.appended,
-            "an answer waits for record {}, the last is {}",
+            "an acknowledgement waits for record {}, but the record just appended is {}",
             lsn.0,
             self.appended.0
         );
         self.acks.push_back((lsn, ack));
     }
 
-    /// Keeps an acknowledgement that may be kept already, because the same accept came again.
+    /// Queues the acknowledgement of a retransmitted accept, unless it is already queued.
     pub fn after_record_again(&mut self, lsn: Lsn, ack: Ack) {
         if !self.acks.contains(&(lsn, ack)) {
             self.acks.push_back((lsn, ack));
         }
     }
 
-    /// A promise became durable: what waited for exactly this ballot may go; what waited for a
-    /// lower one is out of date, and dropped.
+    /// Notes that the promise of `ballot` is durable, and returns the actions that waited for
+    /// exactly that ballot. Actions for lower ballots are obsolete and are dropped.
     pub fn on_promise_durable<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -224,27 +225,28 @@ impl Outbox {
             probe,
             DurablePromisesIncrease,
             ballot >= self.promise,
-            "{ballot} became durable after {}",
+            "the durable promise fell from ballot {} to ballot {ballot}",
             self.promise
         );
         self.promise = self.promise.max(ballot);
         let mut ready = Vec::new();
-        self.after_promise.retain(|(wanted, what)| {
+        self.after_promise.retain(|(wanted, action)| {
             if *wanted == ballot {
-                ready.push(what.clone());
+                ready.push(action.clone());
             }
             *wanted > ballot
         });
         ready
     }
 
-    /// Records became durable: takes the acknowledgements that rest on them, in order.
+    /// Notes that the records up to `lsn` are durable, and moves their acknowledgements to `ready`
+    /// in arrival order.
     pub fn on_durable<P: Probe>(&mut self, lsn: Lsn, ready: &mut Vec<Ack>, probe: &mut P) {
         contract!(
             probe,
-            DurableWasAppended,
+            DurableRecordWasAppended,
             lsn <= self.appended,
-            "record {} is durable, and {} were appended",
+            "record {} is reported durable, but only {} records were appended",
             lsn.0,
             self.appended.0
         );
@@ -252,13 +254,12 @@ impl Outbox {
             probe,
             DurabilityMonotonic,
             lsn >= self.durable,
-            "record {} became durable after {}",
-            lsn.0,
-            self.durable.0
+            "the last durable record fell from {} to {}",
+            self.durable.0,
+            lsn.0
         );
         self.durable = self.durable.max(lsn);
-        // An ack for a record that was already durable may stand behind one that is not: order is
-        // by arrival, not by record.
+        // The queue is in arrival order, not record order, so all of it has to be scanned.
         let durable = self.durable;
         self.acks.retain(|(wanted, ack)| {
             let held = *wanted > durable;
@@ -269,13 +270,13 @@ impl Outbox {
         });
     }
 
-    /// How much waits.
+    /// The number of queued actions and acknowledgements.
     #[must_use]
     pub fn len(&self) -> usize {
         self.after_promise.len() + self.acks.len()
     }
 
-    /// Whether nothing waits.
+    /// Whether no action or acknowledgement is queued.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
@@ -320,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_a_promise_goes_on_with_just_that_one() {
+    fn action_is_released_only_by_its_own_ballot() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         outbox.after_promise(HIGH, AfterPromise::Campaign, &mut probe);
         assert!(outbox.on_promise_durable(LOW, &mut probe).is_empty());
@@ -330,11 +331,14 @@ mod tests {
         let mut outbox = Outbox::default();
         outbox.after_promise(LOW, AfterPromise::Campaign, &mut probe);
         assert!(outbox.on_promise_durable(HIGH, &mut probe).is_empty());
-        assert!(outbox.is_empty(), "it came too late");
+        assert!(
+            outbox.is_empty(),
+            "the action for the lower ballot is dropped"
+        );
     }
 
     #[test]
-    fn what_comes_again_waits_once() {
+    fn retransmitted_action_is_queued_once() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         for slot in [0, 0, 1].map(Slot) {
             let (from, value) = (NodeId(1), Value::noop());
@@ -349,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn records_and_what_lacks_a_promise_make_the_backlog() {
+    fn backlog_counts_records_and_actions() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         let lsn = outbox.append();
         outbox.after_promise(LOW, AfterPromise::Campaign, &mut probe);
@@ -359,14 +363,14 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract WaitsForWhatIsMissing")]
-    fn waiting_for_a_durable_promise_breaks_a_contract() {
+    #[should_panic(expected = "contract AwaitedPromiseIsNotDurable")]
+    fn waiting_for_a_durable_promise_fails_an_assertion() {
         Outbox::new(HIGH).after_promise(LOW, AfterPromise::Campaign, &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract WhatIsDurableHoldsNobodyUp")]
-    fn waiting_on_when_a_promise_is_durable_breaks_a_contract() {
+    #[should_panic(expected = "contract DurablePromiseReleasesActions")]
+    fn action_left_after_its_promise_is_durable_fails_an_assertion() {
         let mut outbox = Outbox {
             after_promise: [(LOW, AfterPromise::Campaign)].into(),
             ..Outbox::new(LOW)
@@ -375,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_hangs_does_not_fill_memory_with_campaigns() {
+    fn hung_disk_queues_one_campaign_and_reports_the_stall() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         for ballot in [LOW, HIGH] {
             outbox.after_promise(ballot, AfterPromise::Campaign, &mut probe);
@@ -394,26 +398,26 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract AnswersWaitForTheirRecord")]
-    fn waiting_for_a_record_that_is_not_appended_breaks_a_contract() {
+    #[should_panic(expected = "contract AckWaitsForItsRecord")]
+    fn waiting_for_an_unappended_record_fails_an_assertion() {
         Outbox::default().after_record(Lsn(1), ACK, &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurablePromisesIncrease")]
-    fn a_durable_promise_that_falls_breaks_its_contract() {
+    fn falling_durable_promise_fails_an_assertion() {
         Outbox::new(HIGH).on_promise_durable(LOW, &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract DurableWasAppended")]
-    fn durability_of_nothing_breaks_a_contract() {
+    #[should_panic(expected = "contract DurableRecordWasAppended")]
+    fn durable_record_that_was_never_appended_fails_an_assertion() {
         Outbox::default().on_durable(Lsn(1), &mut Vec::new(), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract DurabilityMonotonic")]
-    fn durability_that_falls_breaks_its_contract() {
+    fn falling_durable_record_fails_an_assertion() {
         let (mut outbox, mut probe) = (Outbox::default(), Full::default());
         outbox.append();
         outbox.append();

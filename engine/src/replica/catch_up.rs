@@ -1,4 +1,4 @@
-//! The catching up of those who missed what was chosen.
+//! Catch-up: a lagging replica fetches chosen values from its peers.
 
 use super::Replica;
 use crate::bugs::Bug;
@@ -12,51 +12,45 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Asks for chosen values that this node lacks.
+    /// Requests the missing chosen values or the next snapshot chunk, unless a request is in
+    /// flight.
     pub(super) fn fetch(&mut self, now: Mono, fx: &mut Effects) {
         let from = self.learner.chosen_below();
-        let leads = self.elector.leads().is_some() && from < self.librarian.target();
-        let stays = self
-            .probe
-            .flip(Bug::LeaderBelowTruncationStays, false, leads);
         let peers = self.config.peers();
-        if !stays && let Some(source) = self.librarian.ask(now, peers.clone(), &mut self.probe) {
-            let question = self.snapshots.question(from, peers.count());
-            fx.sends.push((To::One(source), question));
+        if !self.bug_leader_below_truncation_stays()
+            && let Some(source) = self.librarian.ask(now, peers.clone(), &mut self.probe)
+        {
+            let request = self.snapshots.question(from, peers.count());
+            fx.sends.push((To::One(source), request));
         }
         let target = self.librarian.target();
         contract!(
             self.probe,
-            WhoLagsAsks,
+            LaggingReplicaCatchesUp,
             from >= target || self.librarian.source().is_some(),
-            "somebody knows all below {target} to be chosen, this node all below {from}, and it asks nobody"
+            "the commit index is {from} and a peer reported {target}, but no catch-up request is \
+             in flight"
         );
     }
 
+    /// Replies with the chosen values from `slot` on, or offers a snapshot if `slot` is compacted.
     pub(super) fn on_catch_up(&mut self, from: NodeId, slot: Slot, fx: &mut Effects) {
         if slot < self.librarian.first() {
-            if self.probe.flip(Bug::GapBelowTruncationIgnored, true, false) {
+            if self.flip(Bug::GapBelowTruncationIgnored, true, false) {
                 self.offer_snapshot(from, fx);
             }
             return;
         }
         let mut values = self.librarian.page(slot, self.config.message_bytes);
-        let end = Slot(slot.0 + values.len() as u64);
-        let undecided = end == self.librarian.end() && self.acceptor.vote(end).is_some();
-        if self
-            .probe
-            .flip(Bug::RepairFromUndecidedCopy, false, undecided)
-        {
-            let votes = (end.0..).map_while(|slot| self.acceptor.vote(Slot(slot)));
-            values.extend(votes.map(|cast| cast.value.clone()));
-        }
+        self.bug_repair_from_undecided_copy(slot, &mut values);
         contract!(
             self.probe,
-            PagesAreBounded,
+            CatchUpReplyIsBounded,
             values.len() <= 1 || bytes_of(&values) <= u64::from(self.config.message_bytes),
-            "{} values of {} bytes make a page",
+            "a catch-up reply with {} values has {} bytes, above the limit of {}",
             values.len(),
-            bytes_of(&values)
+            bytes_of(&values),
+            self.config.message_bytes
         );
         if !values.is_empty() {
             fx.sends.push((
@@ -70,6 +64,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Learns the values of a catch-up reply, which start at slot `first`, and requests more.
     pub(super) fn on_catch_up_reply(
         &mut self,
         now: Mono,
@@ -84,22 +79,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let below = self.learner.chosen_below();
-        let late = first < below && below.since(first) < values.len() as u64;
-        let shifts = self.probe.flip(Bug::LateCatchUpReplyShifted, false, late);
-        let (mut slot, brought) = (if shifts { below } else { first }, values.len());
+        let count = values.len();
+        let mut slot = self.bug_late_catch_up_reply_shifted(first, count);
         for value in values {
             self.learn(now, slot, value, fx);
             slot = slot.next();
         }
-        self.had_room_for(brought);
-        let awaited = self.librarian.awaits(from, first);
-        if awaited {
+        self.had_room_for(count);
+        let was_requested = self.librarian.awaits(from, first);
+        if was_requested {
             self.librarian.measure(now);
         }
         self.advance(now, fx);
-        // A second copy of an answer is none: the next question is under way.
-        let news = awaited || self.learner.chosen_below() > below;
-        if self.probe.flip(Bug::QuestionsPileUp, news, true) {
+        // A duplicate reply must not trigger a request, because the next request is already in
+        // flight.
+        let is_new = was_requested || self.learner.chosen_below() > below;
+        if self.flip(Bug::QuestionsPileUp, is_new, true) {
             self.librarian.answered(from, chosen_below > slot);
         }
         self.fetch(now, fx);

@@ -1,4 +1,4 @@
-//! What follows from a quorum: a value is chosen, learned, and applied in its turn.
+//! Learning chosen values and applying them in slot order.
 
 use super::Replica;
 use super::desk::Key;
@@ -17,63 +17,38 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// The leader of `ballot` says that all slots below are chosen: those that this node voted for
-    /// at that ballot are known.
+    /// Handles the commit index `below` of the leader of `ballot`. Each earlier slot that this
+    /// replica accepted at that ballot is chosen with the accepted value.
     pub(super) fn commit(
         &mut self,
         now: Mono,
-        teller: NodeId,
+        leader: NodeId,
         ballot: Ballot,
         below: Slot,
         fx: &mut Effects,
     ) {
-        self.librarian.hear_of(below, teller);
+        self.librarian.hear_of(below, leader);
         let from = self.learner.chosen_below();
         if below <= from {
-            if self
-                .probe
-                .flip(Bug::CommitIndexRegresses, false, below < from)
-            {
-                self.learner.resume(below, &mut self.probe);
-            }
-            let again = below == from && below > Slot(0);
-            if self
-                .probe
-                .flip(Bug::CommitRedeliveryReapplies, false, again)
-            {
-                let last = Slot(below.0 - 1);
-                if let Some(value) = self.librarian.get(last).cloned() {
-                    self.apply(now, last, &value, fx);
-                }
-            }
+            self.bug_commit_index_regresses(below);
+            self.bug_commit_redelivery_reapplies(now, below, fx);
             return;
         }
-        let back = self.outbox.is_untouched() && self.acceptor.vote(from).is_none();
-        if self
-            .probe
-            .flip(Bug::CommitAssertOnRegressedPeer, false, back)
-        {
-            panic!("slots below {below} are chosen, and the log ends at {from}");
-        }
-        // Behind a slot that is missing votes pile up, and each message of the leader would look at all of them
-        // again.
+        self.bug_commit_assert_on_regressed_peer(below);
+        // Accepts pile up after a missing slot. Skip those that an earlier call has examined, or
+        // every message from the leader would scan them all again.
         let start = match self.looked_at {
             (at, end) if at == ballot => from.max(end),
             _ => from,
         };
         let mut known = std::mem::take(&mut self.known);
+        let probe = &mut self.probe;
         for (slot, cast) in self.acceptor.votes_from(start) {
-            if self
-                .probe
-                .flip(Bug::CommitBoundInclusive, slot >= below, slot > below)
-            {
+            if probe.flip(Bug::CommitBoundInclusive, slot >= below, slot > below) {
                 break;
             }
-            if self.probe.flip(
-                Bug::CommitAppliesStaleBallotEntry,
-                cast.ballot == ballot,
-                true,
-            ) {
+            let is_current = cast.ballot == ballot;
+            if probe.flip(Bug::CommitAppliesStaleBallotEntry, is_current, true) {
                 known.push((slot, cast.value.clone()));
             }
         }
@@ -88,8 +63,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.fetch(now, fx);
     }
 
-    /// Somebody says that this value is chosen. Whoever knows the slot and has another value for it
-    /// halts.
+    /// Whether this replica has yet to learn that `slot` is chosen. If the slot is known to be
+    /// chosen with a value other than `value`, the replica halts.
     pub(super) fn is_news(&mut self, slot: Slot, value: &Value, fx: &mut Effects) -> bool {
         if !self.learner.is_chosen(slot) {
             return true;
@@ -100,7 +75,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ChosenQuorumsMatchValue,
             same,
-            "two values are chosen in slot {slot}"
+            "the replica learned two different chosen values for slot {slot}"
         );
         if !same {
             fx.halt = Some(Halt::TwoValuesChosen(slot));
@@ -108,92 +83,72 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         false
     }
 
-    /// A peer says that this value is chosen. It is recorded unless the latest record of the slot
-    /// says the same, or disk space is low.
+    /// Learns from a peer that `value` is chosen in `slot`. Logs the value, unless the slot's
+    /// latest record already holds it or disk space is low.
     pub(super) fn learn(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         if !self.is_news(slot, &value, fx) {
             return;
         }
-        let recorded = self
-            .acceptor
-            .vote(slot)
-            .is_some_and(|cast| cast.value == value);
-        let conflicting = !recorded && self.acceptor.vote(slot).is_some();
-        if !recorded && self.is_low_on_space() {
+        let accepted = self.acceptor.vote(slot);
+        let is_logged = accepted.is_some_and(|cast| cast.value == value);
+        let is_logged = self.bug_learned_value_only_in_memory(slot, is_logged);
+        if !is_logged && self.is_low_on_space() {
             self.unlogged_below = self.unlogged_below.max(slot.next());
-        } else if !self.probe.flip(
-            Bug::LearnedValueOnlyInMemory,
-            recorded,
-            recorded || conflicting,
-        ) {
-            self.record(
-                Record::Learned {
-                    slot,
-                    value: value.clone(),
-                },
-                fx,
-            );
+        } else if !is_logged {
+            let value = value.clone();
+            self.record(Record::Learned { slot, value }, fx);
         }
-        // Another value than the one that this leader proposed: a higher ballot overruled it. It
-        // must say no more what is chosen, since its followers take what they voted for at its
-        // ballot, below its commit point, for chosen.
+        // If a higher ballot chose another value, this leader must step down. Its followers treat
+        // their accepts at its ballot as chosen once its commit index passes them.
         let overruled = self
             .proposer
             .proposal(slot)
             .is_some_and(|proposal| *proposal != value);
         self.learner.choose(slot, value, &mut self.probe);
-        let foreign = self.proposer.proposal(slot).is_none();
-        if self
-            .probe
-            .flip(Bug::LearnedSlotKeepsItsPlace, true, foreign)
-        {
+        if !self.bug_learned_slot_keeps_its_place(slot) {
             self.proposer.settle(slot, now);
         }
-        if self
-            .probe
-            .flip(Bug::OverruledLeaderGoesOn, overruled, false)
-        {
+        if self.flip(Bug::OverruledLeaderGoesOn, overruled, false) {
             self.step_down(now, fx);
         }
         contract!(
             self.probe,
-            NobodyLeadsWhoIsOverruled,
+            OverruledLeaderStepsDown,
             !overruled || self.elector.leads().is_none(),
-            "slot {slot} is chosen with another value than this leader's, and it goes on"
+            "slot {slot} was chosen with a value that this leader did not propose, but it is \
+             still leading"
         );
     }
 
-    /// Applies what has become a prefix, and goes on with what waited for it.
+    /// Applies the chosen slots that are next in order, then resumes the proposals, snapshots,
+    /// repair and reads that waited for them.
     pub(super) fn advance(&mut self, now: Mono, fx: &mut Effects) {
         let before = self.learner.chosen_below();
         while let Some((slot, value)) = self.learner.release(&mut self.probe) {
-            while self.librarian.end() < slot {
-                self.librarian
-                    .push(self.librarian.end(), Value::noop(), &mut self.probe);
-            }
+            self.bug_pad_skipped_slots(slot);
             self.apply(now, slot, &value, fx);
             let is_due = self.count_for_snapshot(&value);
             self.librarian.push(slot, value, &mut self.probe);
-            let spares = is_due && self.elector.leads().is_some();
-            if is_due && !self.probe.flip(Bug::LeaderTakesNoSnapshots, false, spares) {
+            if is_due && !self.bug_leader_takes_no_snapshots() {
                 self.take_snapshot(fx);
             }
             contract!(
                 self.probe,
-                SnapshotsComeWhenDue,
+                DueSnapshotIsTaken,
                 !is_due || self.awaits_snapshot() || self.lost.is_some(),
-                "a snapshot is due behind slot {slot}, and none is taken"
+                "a snapshot was due after slot {slot}, but none was started"
             );
         }
         let below = self.learner.chosen_below();
-        let held = [self.executor.applied_below(), self.librarian.end()];
+        let ends = [self.executor.applied_below(), self.librarian.end()];
         contract!(
             self.probe,
-            AppliedIsWhatIsChosen,
-            held == [below; 2],
-            "{below} slots are chosen, {} applied and {} shelved",
-            held[0],
-            held[1]
+            AppliedIndexMatchesCommitIndex,
+            ends == [below; 2],
+            "the commit index {below}, the applied index {} and the end of the chosen log {} are \
+             not all equal",
+            ends[0],
+            ends[1]
         );
         if below >= self.looked_at.1 {
             self.looked_at = (Ballot::ZERO, Slot(0));
@@ -208,33 +163,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.serve_reads(fx);
     }
 
+    /// Executes the commands of the value that is chosen in `slot`.
     pub(super) fn apply(&mut self, now: Mono, slot: Slot, value: &Value, fx: &mut Effects) {
         self.executor.enter(slot, now, &mut self.probe);
         if let Err(cause) = command::validate(value) {
             self.unsupported
                 .get_or_insert(Unsupported::Command { slot, cause });
         }
-        // The rest of this step executes nothing either, and the halt discards its effects.
+        // Later slots in this step are not executed either, and the halt discards the step's
+        // effects.
         if self.unsupported.is_some() {
             fx.halt = Some(Halt::Foreign);
             return;
         }
-        if value.is_noop()
-            && self
-                .probe
-                .flip(Bug::NoopConsumesReply, false, !self.desk.is_empty())
-        {
-            self.answer_oldest(slot, fx);
-        }
-        let batch = (0..=u16::MAX).zip(commands(value));
-        let turned = self.executor.is_salted();
-        if self.probe.flip(Bug::HashOrderLeaks, false, turned) {
-            let batch: Vec<_> = batch.collect();
-            for (index, command) in batch.into_iter().rev() {
-                self.execute(Place { slot, index }, command, fx);
-            }
-        } else {
-            for (index, command) in batch {
+        self.bug_noop_consumes_reply(slot, value, fx);
+        if !self.bug_hash_order_leaks(slot, value, fx) {
+            for (index, command) in (0..=u16::MAX).zip(commands(value)) {
                 self.execute(Place { slot, index }, command, fx);
             }
         }
@@ -246,7 +190,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         });
     }
 
-    fn execute(&mut self, place: Place, command: Command<'_>, fx: &mut Effects) {
+    /// Executes a command, and replies if its client waits at this replica.
+    pub(super) fn execute(&mut self, place: Place, command: Command<'_>, fx: &mut Effects) {
         let ended = self.executor.apply(place, command, &mut self.probe);
         let (nonce, origin) = match command {
             Command::Register { nonce, origin } => (nonce, origin),
@@ -261,13 +206,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if (origin.node, origin.incarnation) == (self.config.node, self.incarnation) {
             return self.answer(key, ended, fx);
         }
-        // It came in elsewhere, or before a crash.
-        let stranger = || self.desk.with_nonce_of(key);
-        let any = || stranger().is_some();
-        if self.probe.flip_with(Bug::OneNonceOneSession, false, any)
-            && let Some(stranger) = stranger()
-        {
-            self.answer(stranger, ended, fx);
-        }
+        // Another replica or an earlier incarnation took this registration, so no client waits
+        // here.
+        self.bug_one_nonce_one_session(key, ended, fx);
     }
 }

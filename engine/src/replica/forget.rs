@@ -1,8 +1,9 @@
-//! Snapshots: when one is taken, what may be forgotten then, and how a replica that lags behind what the
-//! others still know gets one.
+//! Compaction: taking snapshots, dropping the values that they cover, and transferring a snapshot
+//! to a replica that needs compacted slots.
 //!
-//! A snapshot counts once it is durable, a fetched one as well as one's own: before that nothing is
-//! forgotten, and nothing is installed.
+//! A local or fetched snapshot takes effect only once it is durable. Until then, no value is
+//! dropped and the snapshot is not installed. The exception is a snapshot that is fetched during a
+//! log repair, which is installed in memory at once.
 
 use synod_port::files::Bytes;
 
@@ -18,16 +19,14 @@ use crate::ids::{NodeId, Slot};
 use crate::io::Halt;
 use crate::message::Message;
 use crate::probe::Probe;
-use crate::record::Record;
-use crate::roles::acceptor::Acceptor;
 use crate::roles::executor::Executor;
 use crate::snapshot::{Name, Part, Snapshot};
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Counts a value that was applied, and says whether a snapshot is due behind it: at the same slots on
-    /// all replicas, whenever they apply them.
+    /// Counts an applied value and returns whether a snapshot is due after it. The result depends
+    /// only on the log, so all replicas take snapshots at the same slots.
     pub(super) fn count_for_snapshot(&mut self, value: &Value) -> bool {
         let below = self.executor.applied_below();
         let (slots, bytes) = (self.config.snapshot_slots, self.config.snapshot_bytes);
@@ -41,7 +40,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         is_due
     }
 
-    /// A snapshot is wanted now, beside those that are due.
+    /// Takes an extra snapshot now. Does nothing if the newest snapshot is up to date, another is
+    /// in progress, or the log is being repaired.
     pub fn on_snapshot(&mut self, fx: &mut Effects) {
         let newest = self.snapshots.durable.back();
         if newest.is_none_or(|newest| newest.name.below < self.executor.applied_below()) {
@@ -49,17 +49,17 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Something is damaged that a snapshot of all slots below this one makes up for.
+    /// Handles corruption that a snapshot of all slots below `below` will make obsolete.
     pub(crate) fn on_damage(&mut self, below: Slot, fx: &mut Effects) {
-        // One that is on its way to the disk already may rest on what is damaged.
-        let late = self.is_saving();
+        // A snapshot that is already being saved may depend on the corrupt file.
+        let was_saving = self.is_saving();
         self.take_snapshot(fx);
-        if late || self.awaited().unwrap_or_default() < below {
+        if was_saving || self.awaited().unwrap_or_default() < below {
             self.snapshots.wanted = self.snapshots.wanted.max(Some(below));
         }
     }
 
-    /// Takes the snapshot that is wanted, once it does without what is damaged.
+    /// Takes the snapshot that replaces corrupt data, once enough slots are applied.
     pub(super) fn make_up_for_damage(&mut self, fx: &mut Effects) {
         let applied = self.executor.applied_below();
         if self.snapshots.wanted.is_some_and(|below| below <= applied) {
@@ -67,42 +67,37 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Takes a snapshot, unless one is to become durable already.
+    /// Starts a snapshot, unless another is in progress or the log is being repaired.
     pub(super) fn take_snapshot(&mut self, fx: &mut Effects) {
-        // One that is durable says that nothing is lost.
+        // Any durable snapshot ends a repair, so take none while repairing.
         if !self.awaits_snapshot() && self.lost.is_none() {
             self.freeze(fx);
         }
     }
 
-    /// Begins a snapshot of what is applied.
+    /// Starts a snapshot of the applied state.
     pub(super) fn freeze(&mut self, fx: &mut Effects) {
         self.frozen = Some(self.executor.freeze(&mut self.probe));
         self.write_down(fx);
     }
 
-    /// Writes down as much of a state as goes into a message. A large one takes many steps, and others come
-    /// between them. At its end the log says as much as the snapshot does: if that is damaged one day, the one
-    /// before and the log make up for it.
+    /// Serialises about `message_bytes` more of the snapshot in progress, so that a large state
+    /// does not block other work. At the end, logs the commit index and saves the snapshot. If the
+    /// snapshot is corrupted later, the previous snapshot and the log can then restore the same
+    /// state.
     pub(super) fn write_down(&mut self, fx: &mut Effects) {
-        let (most, executor) = (self.config.message_bytes as usize, &self.executor);
-        let Some(frozen) = &mut self.frozen else {
-            return;
-        };
-        let went_on = || !frozen.is_where(executor);
-        if self.probe.flip_with(Bug::UnfrozenSnapshot, false, went_on) {
-            frozen.thaw(executor);
-        }
-        let Some(frozen) = self.frozen.take_if(|frozen| frozen.write(most)) else {
+        self.bug_unfrozen_snapshot();
+        let max_bytes = self.config.message_bytes as usize;
+        let Some(frozen) = self.frozen.take_if(|frozen| frozen.write(max_bytes)) else {
             return;
         };
         let snapshot = frozen.snapshot();
         contract!(
             self.probe,
-            ASnapshotSaysItAll,
+            SnapshotRestoresState,
             self.load(&snapshot.state)
                 .is_ok_and(|loaded| frozen.is_where(&loaded)),
-            "whoever goes on from the snapshot below {} is not where this replica was",
+            "loading the snapshot at slot {} does not restore the state from which it was taken",
             snapshot.below
         );
         let applied = self.executor.applied_below();
@@ -114,7 +109,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.save(snapshot.clone(), fx);
     }
 
-    /// The snapshot that is to become durable is of all slots below this one.
+    /// The first slot after the snapshot that is being serialised or saved, if there is such a
+    /// snapshot.
     fn awaited(&self) -> Option<Slot> {
         let saving = self.snapshots.saving.as_ref();
         let saving = saving.map(|saving| saving.name.below);
@@ -122,13 +118,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         frozen.map(|frozen| frozen.snapshot().below).or(saving)
     }
 
+    /// Asks the disk to make `snapshot` durable, in place of any snapshot in progress.
     pub(super) fn save(&mut self, snapshot: Snapshot, fx: &mut Effects) {
         let chosen = self.learner.chosen_below();
         contract!(
             self.probe,
-            SnapshotsAreFinished,
+            LocalSnapshotIsNotInterrupted,
             !self.awaits_snapshot() || snapshot.below > chosen,
-            "a snapshot of its own takes the place of one that is being written"
+            "a local snapshot at slot {} replaces a snapshot that is still being written",
+            snapshot.below
         );
         self.frozen = None;
         let wanted = &mut self.snapshots.wanted;
@@ -137,22 +135,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx.snapshot = Some(snapshot);
     }
 
-    /// The snapshot of all slots below is durable.
+    /// Handles the news that the snapshot of all slots below `below` is durable.
     pub fn on_saved(&mut self, now: Mono, below: Slot, fx: &mut Effects) {
         let saving = &mut self.snapshots.saving;
         let Some(saved) = saving.take_if(|saving| saving.name.below == below) else {
             return;
         };
         let chosen = self.learner.chosen_below();
-        let old = self
-            .probe
-            .flip(Bug::InstallOlderSnapshot, false, below < chosen);
-        if below > chosen || old {
+        if self.flip(Bug::InstallOlderSnapshot, below > chosen, below != chosen) {
             self.install(now, &saved.snapshot, fx);
         } else if self.logged_chosen < below && self.has_unlogged_values() {
             self.log_installed(below, fx);
         } else if self.logged_chosen < below && self.lost.is_none() {
-            // It was fetched, and values that came meanwhile do as well.
+            // The snapshot was fetched, but catch-up has meanwhile logged the same slots.
             self.log_chosen(below, fx);
         }
         self.keep(saved.snapshot);
@@ -160,47 +155,40 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.make_up_for_damage(fx);
     }
 
+    /// Retains `snapshot` for peers, and drops the values that no retained snapshot needs.
     pub(super) fn keep(&mut self, snapshot: Snapshot) {
         let kept_from = self.snapshots.keep(snapshot);
-        // The mutant spares a snapshot that somebody fetches, and not the values that follow it.
-        let unspared = self.snapshots.durable.iter().nth_back(1);
-        let unspared = unspared.map_or(kept_from, |held| held.name.below);
-        let early = self
-            .probe
-            .flip(Bug::SnapshotRestartLoop, false, unspared > kept_from);
-        self.librarian
-            .forget_below(if early { unspared } else { kept_from });
+        let kept_from = self.bug_snapshot_restart_loop(kept_from);
+        self.librarian.forget_below(kept_from);
     }
 
-    /// Goes on from a snapshot of a peer.
+    /// Replaces the applied state with a snapshot that is ahead of the commit index.
     pub(super) fn install(&mut self, now: Mono, snapshot: &Snapshot, fx: &mut Effects) {
         let Ok(executor) = self.load(&snapshot.state) else {
             return;
         };
         contract!(
             self.probe,
-            NothingOvertakesASnapshot,
+            NoInstallDuringSnapshotWrite,
             !self.awaits_snapshot(),
-            "goes on from a snapshot below {}, and another is being written",
+            "the snapshot at slot {} is installed while another snapshot is being written",
             snapshot.below
         );
         let (below, chosen) = (snapshot.below, self.learner.chosen_below());
         contract!(
             self.probe,
-            InstallsWhatItLacks,
+            InstalledSnapshotIsNewer,
             below > chosen,
-            "goes on from a snapshot below {below}, and knows all below {chosen}"
+            "the installed snapshot at slot {below} is not ahead of the commit index {chosen}"
         );
-        // It lags, so others have led.
+        // Another leader must have chosen the slots that this replica lacks.
         self.step_down(now, fx);
         self.executor = executor;
         self.snapshots.applied = 0;
         self.learner.skip_to(below, &mut self.probe);
         self.librarian.restart(below);
         self.acceptor.forget_below(below, &mut self.probe);
-        if self.probe.flip(Bug::InstallResetsPromise, false, true) {
-            self.acceptor = Acceptor::default();
-        }
+        self.bug_install_resets_promise();
         self.log_installed(below, fx);
         let state = self.executor.digest();
         self.probe.fact(|| Fact::Installed { below, state });
@@ -208,20 +196,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.fetch(now, fx);
     }
 
+    /// Deserialises the state in a snapshot.
     pub(super) fn load(&self, state: &[u8]) -> Result<Executor<M>, Malformed> {
         Executor::load(state, self.config.sessions as usize, self.executor.salt())
     }
 
-    /// Goes on with a snapshot that was begun, from a byte on; if it is gone, begins with the newest.
+    /// Sends the chunk at offset `at` of the snapshot of all slots below `below`. If that snapshot
+    /// is gone, offers the newest instead.
     pub(super) fn send_snapshot(&mut self, to: NodeId, below: Slot, at: u64, fx: &mut Effects) {
-        let begun = |held: &Held| held.name.below == below && at < held.name.length;
-        match self.snapshots.durable.iter().position(begun) {
+        let partial = |held: &Held| held.name.below == below && at < held.name.length;
+        match self.snapshots.durable.iter().position(partial) {
             Some(held) => self.send_part(to, held, at, fx),
             None => self.offer_snapshot(to, fx),
         }
     }
 
-    /// Sends the beginning of the newest snapshot.
+    /// Sends the first chunk of the newest snapshot.
     pub(super) fn offer_snapshot(&mut self, to: NodeId, fx: &mut Effects) {
         if let Some(newest) = self.snapshots.durable.len().checked_sub(1) {
             self.send_part(to, newest, 0, fx);
@@ -230,9 +220,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     fn send_part(&mut self, to: NodeId, held: usize, at: u64, fx: &mut Effects) {
         let held = &mut self.snapshots.durable[held];
-        let first = usize::try_from(at).expect("it is below the length of what is in memory");
-        let most = self.config.message_bytes as usize;
-        let bytes = held.lend(first, most, &mut self.probe);
+        let first = usize::try_from(at).expect("the offset is within a snapshot in memory");
+        let max_bytes = self.config.message_bytes as usize;
+        let bytes = held.lend(first, max_bytes, &mut self.probe);
         let Name { below, length, sum } = held.name;
         let part = Message::SnapshotPart {
             below,
@@ -244,8 +234,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx.sends.push((To::One(to), part));
     }
 
-    /// A peer was sending this snapshot when the node stopped, and these are its first bytes. It may have begun
-    /// to come anew meanwhile.
+    /// Resumes a snapshot download from `bytes`, which were saved before a restart. A download that
+    /// has started since is replaced only if it is a shorter prefix of the same snapshot.
     pub(crate) fn on_begun(&mut self, name: Name, bytes: Vec<u8>) {
         let is_needed = name.below > self.learner.chosen_below();
         let is_part = (bytes.len() as u64) < name.length;
@@ -263,9 +253,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Adds a chunk to the snapshot download, and then requests the next chunk or saves the
+    /// snapshot.
     #[expect(
         clippy::too_many_arguments,
-        reason = "the fields of a part, taken apart by the caller"
+        reason = "the arguments are the fields of the message"
     )]
     pub(super) fn on_snapshot_part(
         &mut self,
@@ -278,82 +270,78 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         let chosen = self.learner.chosen_below();
-        // The one that ends a repair is the newest when it does.
-        // On a full disk, the local one makes room for the peer's.
-        let later =
+        // Ignore the chunk while another snapshot is in progress, if that snapshot is ahead of the
+        // commit index, ends a repair (it must be the newest at that time), or has to free disk
+        // space first.
+        let takes_precedence =
             |awaited: Slot| self.lost.is_some() || self.is_low_on_space() || awaited > chosen;
-        if below <= chosen || self.awaited().is_some_and(later) {
+        if below <= chosen || self.awaited().is_some_and(takes_precedence) {
             return;
         }
         let name = Name { below, length, sum };
         let peers = self.config.peers().count();
         let download = &mut self.snapshots.download;
         let other = download.as_ref().filter(|known| known.name != name);
-        let in_vain = other.is_some_and(|known| known.is_in_vain(peers));
-        if self
-            .probe
-            .flip(Bug::SnapshotPartsMixed, other.is_some(), false)
-        {
-            // Only who is asked at present can say that it has no more of the one that was begun. Once all were
-            // asked in vain, perhaps because their answers come later than the next question, anybody can.
-            if at > 0 || (!in_vain && self.librarian.source() != Some(from)) {
+        let is_stalled = other.is_some_and(|known| known.is_in_vain(peers));
+        let is_other = other.is_some();
+        if self.probe.flip(Bug::SnapshotPartsMixed, is_other, false) {
+            // The first chunk of another snapshot means that the sender lacks the snapshot being
+            // downloaded. Only the current source is believed. Once the download has stalled,
+            // possibly because replies arrive after the source has changed, any peer is believed.
+            if at > 0 || (!is_stalled && self.librarian.source() != Some(from)) {
                 return;
             }
-            if !in_vain {
+            if !is_stalled {
                 self.librarian.pass_on(now);
                 return self.fetch(now, fx);
             }
-            // Perhaps nobody was within reach. Who answers now is asked for the rest of it first.
-            if let Some(begun) = download.as_mut().filter(|begun| !begun.is_last_chance) {
-                (begun.asked, begun.is_last_chance) = (0, true);
-                let more = self.snapshots.question(chosen, peers);
-                return fx.sends.push((To::One(from), more));
+            // The peers may have been unreachable. Ask this peer for the rest before giving up.
+            if let Some(partial) = download.as_mut().filter(|partial| !partial.is_last_chance) {
+                (partial.asked, partial.is_last_chance) = (0, true);
+                let request = self.snapshots.question(chosen, peers);
+                return fx.sends.push((To::One(from), request));
             }
             *download = None;
         }
-        let begun = download.get_or_insert_with(|| Download {
+        let partial = download.get_or_insert_with(|| Download {
             name,
             bytes: Vec::new(),
             by: Some(from),
             asked: 0,
             is_last_chance: false,
         });
-        if at != begun.bytes.len() as u64 {
-            // Who was asked for whatever helps offers this one again.
-            if at == 0 && begun.is_in_vain(peers) {
-                begun.asked = 0;
-                let more = self.snapshots.question(chosen, peers);
-                fx.sends.push((To::One(from), more));
+        if at != partial.bytes.len() as u64 {
+            // A plain catch-up request was answered with the same snapshot, so resume the download.
+            if at == 0 && partial.is_in_vain(peers) {
+                partial.asked = 0;
+                let request = self.snapshots.question(chosen, peers);
+                fx.sends.push((To::One(from), request));
             }
             return;
         }
-        (begun.asked, begun.is_last_chance) = (0, false);
-        begun.bytes.extend_from_slice(bytes);
-        if begun.by.replace(from) != Some(from) {
+        (partial.asked, partial.is_last_chance) = (0, false);
+        partial.bytes.extend_from_slice(bytes);
+        if partial.by.replace(from) != Some(from) {
             self.probe.fact(|| Fact::Resumed);
         }
         self.librarian.stay(from, now);
-        if (begun.bytes.len() as u64) < length {
-            let more = self.snapshots.question(chosen, peers);
-            fx.sends.push((To::One(from), more));
+        if (partial.bytes.len() as u64) < length {
+            let request = self.snapshots.question(chosen, peers);
+            fx.sends.push((To::One(from), request));
             let (of, bytes) = (name, bytes.clone());
             fx.part = Some(Part { of, at, bytes });
             return;
         }
-        let snapshot = Snapshot::new(below, std::mem::take(&mut begun.bytes));
+        let snapshot = Snapshot::new(below, std::mem::take(&mut partial.bytes));
         *download = None;
-        let sound = snapshot.sum == sum;
-        if self.probe.flip(Bug::SnapshotPartsMixed, sound, true) {
+        let is_intact = snapshot.sum == sum;
+        if self.flip(Bug::SnapshotPartsMixed, is_intact, true) {
             if self.load(&snapshot.state).is_err() {
-                // It is what the peer has. A newer state machine may have written it.
+                // The checksum matches, so a newer state machine may have written the snapshot.
                 fx.halt = Some(Halt::SnapshotForeign);
                 return;
             }
-            if self.probe.flip(Bug::CrashMidInstall, false, true) {
-                self.outbox.append();
-                let (slot, end) = (below, below);
-                fx.records.push(Record::ChosenBelow { slot, end });
-            }
+            self.bug_crash_mid_install(below, fx);
             if self.lost.is_some() {
                 self.install(now, &snapshot, fx);
                 self.keep(snapshot);

@@ -1,4 +1,5 @@
-//! Heartbeats: the leader is alive, what is chosen, and who still follows it.
+//! Heartbeats: they show that the leader is alive, carry its commit index, and confirm that a
+//! quorum still follows it.
 
 use super::{Replica, WITNESS_PATIENCE};
 use crate::bugs::Bug;
@@ -11,10 +12,11 @@ use crate::probe::Probe;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// No heartbeat has this round, so an answer to it confirms no read.
+/// A round number that no heartbeat uses, so a reply with this round confirms no read.
 const NO_ROUND: u64 = 0;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
+    /// Sends a heartbeat to all peers, if this replica is the leader.
     pub(super) fn heartbeat(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;
@@ -30,14 +32,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             NoReadMissesItsRound,
             self.reads
                 .rounds()
-                .all(|its| its <= confirmed || its >= round),
-            "round {round} begins, and a read waits for an earlier one that is not confirmed"
+                .all(|awaited| awaited <= confirmed || awaited >= round),
+            "heartbeat round {round} starts while a read waits for an earlier, unconfirmed round"
         );
-        let (below, end) = (self.learner.chosen_below(), self.learner.chosen_end());
-        let over = self
-            .probe
-            .flip(Bug::CommitPointOverHole, false, end > below);
-        let chosen_below = if over { end } else { below };
+        let chosen_below = self.learner.chosen_below();
+        let chosen_below = self.bug_commit_point_over_hole(chosen_below);
         fx.sends.push((
             To::Peers,
             Message::Heartbeat {
@@ -61,25 +60,19 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     ) {
         self.seen = self.seen.max(ballot);
         let promised = self.acceptor.promised();
-        let deposed = self.probe.flip(
-            Bug::HeartbeatComparesRoundOnly,
-            ballot < promised,
-            ballot.round < promised.round,
-        );
-        let calm = deposed && !self.strives();
-        if self.probe.flip(Bug::TimerResetByDeposedLeader, false, calm) {
-            self.elector.on_leader(ballot, now, &mut self.probe);
-        }
+        let deposed = ballot < promised;
+        let deposed = self.bug_heartbeat_compares_round_only(ballot, deposed);
+        self.bug_timer_reset_by_deposed_leader(now, ballot, deposed);
         if deposed {
             fx.sends
                 .push((To::One(from), Message::Reject { ballot, promised }));
             return;
         }
         self.follow(now, from, ballot, fx);
-        // Who cannot vote is no reason to go on leading: during a repair for what is still open, and without a
-        // disk for anything.
+        // A follower that cannot accept must not keep the leader in office. It stays silent if its
+        // disk hangs, or if it is repairing while slots recovered in phase 1 are still uncommitted.
         let hangs = self.disk_hangs(now, WITNESS_PATIENCE);
-        let hangs = self.probe.flip(Bug::HungWitnessCounts, hangs, false);
+        let hangs = self.flip(Bug::HungWitnessCounts, hangs, false);
         if !hangs && (self.lost.is_none() || chosen_below >= reported_below) {
             self.answer_round(now, ballot, round, fx);
         }
@@ -87,13 +80,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.repair(ballot, reported_below, fx);
     }
 
-    /// A value came from the leader of this ballot. Its heartbeats may wait behind a window on a full link, and the
-    /// votes for a slow disk: so that it does not take that for the loss of its quorum, it is answered unasked.
+    /// Sends an unsolicited heartbeat reply after an accept, if this follower has been silent for
+    /// long. Heartbeats can queue behind accepts on a saturated link, and acknowledgements can wait
+    /// for a slow disk. Without this reply, the leader would conclude that it has lost its quorum.
     pub(super) fn speak_up(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         if self.elector.is_silent(now)
             && self.lost.is_none()
             && !self.disk_hangs(now, WITNESS_PATIENCE)
-            && self.probe.flip(Bug::SilentUntilSynced, true, false)
+            && self.flip(Bug::SilentUntilSynced, true, false)
         {
             self.answer_round(now, ballot, NO_ROUND, fx);
         }
@@ -120,15 +114,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         let leads = self.elector.leads();
-        let (own, any) = (leads == Some(ballot), leads.is_some());
-        if self.probe.flip(Bug::AnswerOfAnyLeadership, own, any) {
+        let is_current = leads == Some(ballot);
+        if self.flip(Bug::AnswerOfAnyLeadership, is_current, leads.is_some()) {
             self.elector.on_answer(from, now);
             let led = self.led;
             contract!(
                 self.probe,
-                AnswersCountWhereTheyBelong,
+                HeartbeatReplyMatchesBallot,
                 led == Some(ballot),
-                "{from} answers {ballot}, and {} is led",
+                "a heartbeat reply from {from} for ballot {ballot} was counted by the leader of \
+                 {}",
                 OrNothing(led)
             );
             self.proposer.on_heartbeat_reply(from, round);

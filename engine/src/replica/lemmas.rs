@@ -1,5 +1,5 @@
-//! The lemmas that join the roles: what one of them knows, the others go by. They hold between any two
-//! steps, whatever came, so a role that goes its own way is seen at once, and not when somebody is hurt.
+//! Invariants that relate the roles to each other. They hold between any two steps, for any
+//! input, so an inconsistency is detected before it affects a client.
 
 use super::Replica;
 use super::desk::Read;
@@ -13,21 +13,22 @@ use crate::roles::proposer::{Lead, Phase, REACH_MAX, Recovery};
 use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
-/// No alarm is further ahead than so many of the longest patience that is configured: who campaigns in
-/// vain, and who has no answer, waits that much longer each time.
+/// The most that a deadline may lie ahead, as a multiple of the longest configured timeout.
+/// Election and retransmission timeouts back off up to this factor.
 pub(crate) const PATIENCE_MAX: u64 = 8;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Holds them. Whoever steps a replica asks for this behind each step, unless it halts.
+    /// Asserts the invariants, if the probe enables assertions. The caller should do this after
+    /// every step that does not halt.
     pub fn holds_together(&self) {
         if !self.probe.contracts() {
             return;
         }
         contract!(
             self.probe,
-            NothingIsLeftBetweenSteps,
+            ScratchBuffersAreEmpty,
             self.acks.is_empty() && self.known.is_empty(),
-            "{} votes and {} values wait for nothing",
+            "{} acknowledgements and {} chosen values were left unprocessed after a step",
             self.acks.len(),
             self.known.len()
         );
@@ -37,14 +38,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.owes_no_read();
     }
 
-    /// Holds the lemma that everybody wakes up in time. Others may do the work of who sleeps for ever, so
-    /// that nobody would notice.
+    /// Asserts that no timer is set too far ahead. Such a fault could otherwise go unnoticed,
+    /// because other replicas take over the work of a replica that never wakes up.
     pub fn wakes_in_time(&self, now: Mono) {
         if !self.probe.contracts() {
             return;
         }
         let last = now + Span(self.config.patience().0.saturating_mul(PATIENCE_MAX));
-        let alarms = [
+        let deadlines = [
             Some(self.elector.deadline()),
             self.elector.leads().map(|_| self.heartbeat_at),
             self.proposer.deadline(),
@@ -52,57 +53,58 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         ];
         contract!(
             self.probe,
-            AlarmsAreNear,
-            alarms.iter().flatten().all(|alarm| *alarm <= last),
-            "at {now:?} the elector, the leader, the proposer and the librarian wake up at {alarms:?}"
+            DeadlinesAreBounded,
+            deadlines.iter().flatten().all(|deadline| *deadline <= last),
+            "a timer is too far ahead of {now:?}: the election, heartbeat, proposer and catch-up \
+             deadlines are {deadlines:?}"
         );
     }
 
-    /// The elector's stand, the proposer's phase and the acceptor's promise are of one ballot.
+    /// Asserts that the election state, the proposer's phase and the promise agree on the ballot.
     fn strives_as_one(&self) {
         let stand = self.elector.stand();
-        let is_at_it = match (stand, self.proposer.phase()) {
+        let is_consistent = match (stand, self.proposer.phase()) {
             (Stand::Leading(ballot), Phase::Leading(lead)) => lead.ballot == ballot,
             (Stand::Campaigning(ballot), Phase::Recovering(recovery)) => recovery.ballot == ballot,
-            // Its own promise comes first.
+            // Phase 1 starts only once the candidate's own promise is durable.
             (Stand::Campaigning(ballot), Phase::Idle) => !self.outbox.has_promise(ballot),
             (Stand::Following | Stand::Canvassing { .. }, Phase::Idle) => true,
             _ => false,
         };
         contract!(
             self.probe,
-            ProposesWhatItStrivesFor,
-            is_at_it,
-            "the elector {stand}, and the proposer is at something else"
+            ProposerMatchesElectionState,
+            is_consistent,
+            "the replica {stand}, but its proposer is in a different phase or ballot"
         );
         contract!(
             self.probe,
-            WhoLostVotesLeadsNobody,
+            RepairingReplicaDoesNotLead,
             self.lost.is_none() || !self.strives(),
-            "has lost votes, and {stand}"
+            "the replica {stand} although its corrupt log is not repaired yet"
         );
         let (promised, durable) = (self.acceptor.promised(), self.outbox.promise());
         contract!(
             self.probe,
             PromiseIsKept,
             promised >= durable,
-            "goes by the promise {promised}, and {durable} is durable"
+            "the acceptor's promise {promised} is below the durable promise {durable}"
         );
-        // Whoever repairs itself may depose the leader that it follows.
+        // A repairing replica may promise a higher ballot to depose the leader that it follows.
         let followed = self.elector.followed().filter(|_| self.lost.is_none());
         contract!(
             self.probe,
-            FollowsNobodyBelowItsPromise,
+            FollowedBallotIsNotBelowPromise,
             followed.is_none_or(|followed| followed >= promised),
-            "follows {}, having promised {promised}",
+            "the replica still follows ballot {} after it promised the higher ballot {promised}",
             OrNothing(followed)
         );
         let queued = self.proposer.queued();
         contract!(
             self.probe,
-            QueuesForALeader,
+            OnlyLeaderQueuesCommands,
             queued == 0 || self.elector.leads().is_some(),
-            "{queued} commands are queued, and nothing is led"
+            "{queued} commands are queued on a replica that is not the leader"
         );
         match self.proposer.phase() {
             Phase::Idle => {}
@@ -110,35 +112,36 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 let below = self.learner.chosen_below();
                 contract!(
                     self.probe,
-                    AsksForAllThatIsOpen,
+                    PrepareCoversUncommittedSlots,
                     *from <= below,
-                    "asks for votes from slot {from} on, and knows what is chosen below {below}"
+                    "phase 1 starts at slot {from}, which skips uncommitted slots from the commit \
+                     index {below}"
                 );
             }
             Phase::Leading(lead) => self.leads_in_order(lead),
         }
     }
 
-    /// Clients who find no room are told so: nothing grows behind a quorum that does not answer.
+    /// Asserts that the command and read queues are bounded, even while no quorum responds.
     fn waits_in_bounds(&self) {
         let (queued, reads) = (self.proposer.queued(), self.reads.queue.len());
         let most = self.config.queue;
         contract!(
             self.probe,
-            TheQueueIsBounded,
+            CommandQueueIsBounded,
             queued <= most,
-            "{queued} commands are queued, of {most} at most"
+            "the command queue has {queued} entries, above the limit of {most}"
         );
         contract!(
             self.probe,
             WaitingReadsAreBounded,
             reads <= most,
-            "{reads} reads wait, of {most} at most"
+            "the read queue has {reads} entries, above the limit of {most}"
         );
     }
 
-    /// Holds the lemma that a peer's message, which brought so many values, found room for them: what waits for a
-    /// slow disk is bounded in number, and so in bytes, since no value is longer than a batch.
+    /// Asserts that the disk backlog had room for a peer's message with `brought` values. This
+    /// bounds the number of unsynced records and hence their bytes, since no value exceeds a batch.
     pub(super) fn had_room_for(&self, brought: usize) {
         if !self.probe.contracts() {
             return;
@@ -146,14 +149,16 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let (owed, most) = (self.outbox.owed(), self.backlog_max());
         contract!(
             self.probe,
-            TheBacklogIsBounded,
+            DiskBacklogIsBounded,
             owed <= most.saturating_add(brought) as u64,
-            "{owed} records of up to {} bytes wait for the disk, and {most} have room, with {brought} new ones",
+            "{owed} records of up to {} bytes are not durable yet, above the limit of {most} plus \
+             {brought} from the last message",
             self.config.batch_bytes
         );
     }
 
-    /// A leader's values are on their way in a window of open slots, under a promise that is durable.
+    /// Asserts that the leader's promise is durable and that its window is bounded and holds no
+    /// committed slot.
     fn leads_in_order(&self, lead: &Lead) {
         self.leads_at_its_promise(lead.ballot);
         let durable = self.outbox.promise();
@@ -161,15 +166,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             LeadsUnderADurablePromise,
             durable >= lead.ballot,
-            "leads {}, and {durable} is durable",
+            "the replica leads at ballot {}, but its durable promise is only {durable}",
             lead.ballot
         );
         let (next, end) = (self.proposer.next(), self.learner.chosen_end());
         contract!(
             self.probe,
-            NextSlotIsOpen,
+            NextSlotIsNotChosen,
             next >= Some(end),
-            "proposes next in slot {}, and knows what is chosen up to {end}",
+            "the leader's next free slot is {}, but it knows of chosen slots up to {end}",
             OrNothing(next)
         );
         let (places, tallied) = (lead.places(), self.learner.tallied());
@@ -177,36 +182,38 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             WindowIsBounded,
             places as u64 <= self.config.window,
-            "{places} values are on their way in a window of {}",
+            "{places} proposals are in flight, above the window size of {}",
             self.config.window
         );
         let reach = lead.reach();
         contract!(
             self.probe,
-            TheWindowIsShort,
+            WindowSpanIsBounded,
             reach <= REACH_MAX,
-            "the values on their way are in {reach} slots, and {REACH_MAX} are the most"
+            "the proposals in flight span {reach} slots, above the limit of {REACH_MAX}"
         );
         let (first, below) = (lead.on_their_way().next(), self.learner.chosen_below());
         contract!(
             self.probe,
-            PlacesAreGivenBack,
+            CommittedSlotsLeaveWindow,
             first.is_none_or(|(slot, _)| slot >= below),
-            "all slots below {below} are chosen, and one of them has its place in the window still"
+            "a slot below the commit index {below} is still in the leader's window"
         );
         contract!(
             self.probe,
-            VotesAreForProposals,
+            AcksAreForProposals,
             tallied <= places,
-            "votes are counted in {tallied} slots, and {places} values are on their way"
+            "acknowledgements are being counted for {tallied} slots, but only {places} proposals \
+             are in flight"
         );
     }
 
-    /// Holds the lemma that whoever asked this leader, and waits, waits for something: its request is
-    /// queued, or on its way. Who is forgotten asks in vain for as long as this node leads.
+    /// Asserts that every request admitted at `ballot` is queued or in flight. Retries of a request
+    /// that was lost would be ignored for as long as this replica leads.
     pub(super) fn forgets_nobody(&self, ballot: Ballot) {
         let below = self.learner.chosen_below();
-        // What is chosen and cannot be released yet is on no way any more.
+        // A value that is chosen out of order is neither queued nor in flight, so the count would
+        // be off.
         if !self.probe.contracts() || self.learner.chosen_end() > below {
             return;
         }
@@ -224,60 +231,62 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             NoRequestIsForgotten,
             waiting <= known,
-            "{waiting} requests wait, and {known} are queued or on their way"
+            "{waiting} requests await a reply, but only {known} commands are queued or in flight"
         );
         let leaderships = self.desk.leaderships();
         contract!(
             self.probe,
-            TheDeskForgets,
+            OldPendingRequestsAreDropped,
             leaderships <= 2,
-            "requests of {leaderships} leaderships wait"
+            "pending requests from {leaderships} ballots are kept, but the limit is 2"
         );
     }
 
-    /// What is chosen goes on at once: it is applied, and nobody keeps a vote for it.
+    /// Asserts that committed slots are applied and their accepts dropped, and that a snapshot
+    /// covers every compacted slot.
     fn forgets_what_is_settled(&self) {
         let below = self.learner.chosen_below();
         contract!(
             self.probe,
-            WhatIsChosenIsReleased,
+            ChosenPrefixIsApplied,
             self.learner.ahead(below).is_none(),
-            "slot {below} is chosen, and still waits"
+            "slot {below} is chosen and next in order, but was not applied"
         );
         let first = self.acceptor.first_vote();
         contract!(
             self.probe,
-            VotesAreOfOpenSlots,
+            CommittedAcceptsAreDropped,
             first.is_none_or(|slot| slot >= below),
-            "all slots below {below} are chosen, and a vote is kept below"
+            "the acceptor still holds an accept below the commit index {below}"
         );
         let (first, snapshot) = (self.librarian.first(), self.snapshots.durable.back());
         contract!(
             self.probe,
-            WhatIsForgottenIsInASnapshot,
+            CompactedSlotsAreInSnapshot,
             first == Slot(0) || snapshot.is_some_and(|newest| newest.name.below >= first),
-            "values below {first} are forgotten, and no snapshot has them"
+            "the slots below {first} were compacted, but no durable snapshot covers them"
         );
     }
 
-    /// A read waits for a leader's quorum, or for a slot: for nothing else.
+    /// Asserts that a pending read waits only at a leader, and only for a quorum or its read index.
     fn owes_no_read(&self) {
         let Some(first) = self.reads.queue.front() else {
             return;
         };
         contract!(
             self.probe,
-            ReadsWaitForALeader,
+            OnlyLeaderQueuesReads,
             self.elector.leads().is_some(),
-            "a read waits, and nothing is led"
+            "a read is queued on a replica that is not the leader"
         );
         let Read { below, round, .. } = first;
         let (applied, confirmed) = (self.executor.applied_below(), self.reads.confirmed);
         contract!(
             self.probe,
-            WhatCanBeReadIsAnswered,
+            ReadyReadsAreAnswered,
             *below > applied || *round > confirmed,
-            "a read below {below} waits for round {round}: {applied} are applied, and {confirmed} confirmed"
+            "a read with read index {below} and round {round} is unanswered, although the applied \
+             index is {applied} and round {confirmed} is confirmed"
         );
     }
 }

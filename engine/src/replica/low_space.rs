@@ -1,7 +1,8 @@
 //! A replica whose disk is nearly full stops the growth of its log until it has compacted it.
 //!
-//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores accepts for new
-//! slots. It still catches up, but in memory only: a snapshot then makes those slots durable.
+//! A leader answers writes with `Busy`, and resigns if the shortage lasts. A follower ignores
+//! accepts for new slots. It still catches up, but in memory only: a snapshot then makes those
+//! slots durable.
 
 use super::{DISK_PATIENCE, Replica};
 use crate::effects::Effects;
@@ -39,7 +40,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again afterwards.
+    /// Takes a snapshot to free disk space. A peer's snapshot that did not fit is fetched again
+    /// afterwards.
     pub(crate) fn on_compact(&mut self, fx: &mut Effects) {
         self.snapshots.saving = None;
         self.take_snapshot(fx);
@@ -47,7 +49,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
 
     /// The bytes that [`clean`](Self::clean) would write.
     pub(crate) fn open_bytes(&self) -> u64 {
-        let accepted = self.acceptor.votes_from(Slot(0)).map(|(_, it)| &it.value);
+        let accepted = self
+            .acceptor
+            .votes_from(Slot(0))
+            .map(|(_, cast)| &cast.value);
         let learned = self.learner.all_ahead().map(|(_, value)| value);
         let values = accepted.chain(learned);
         values
@@ -55,27 +60,27 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             .sum()
     }
 
-    /// Whether an accept for `slot` may use scarce space. An accept below the highest one does, since the log
-    /// cannot be compacted before those slots are chosen.
+    /// Whether an accept for `slot` may use scarce space. An accept below the highest accepted slot
+    /// may, since the log cannot be compacted before those slots are chosen.
     pub(super) fn has_space_for(&self, slot: Slot) -> bool {
         !self.is_low_on_space() || slot < self.acceptor.end()
     }
 
-    /// Whether this leader has been short of space for so long that another node should try.
+    /// Whether this leader has been short of space for so long that another replica should lead.
     pub(super) fn leads_without_space(&mut self, now: Mono) -> bool {
-        let patience = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
+        let limit = self.config.election_max.0.saturating_mul(DISK_PATIENCE);
         let Some(since) = &mut self.low_space_since else {
             return false;
         };
-        // Each leadership gets the full time, so that reads go on when every disk is full.
+        // Each new leader gets the full time, so that reads continue when every disk is full.
         if self.elector.leads().is_none() || self.config.nodes == 1 {
             *since = now;
         }
-        (now - *since).0 > patience
+        (now - *since).0 > limit
     }
 
-    /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until a snapshot
-    /// covers it, the log must not claim a higher commit index.
+    /// Whether a chosen value was applied that neither the log nor a durable snapshot holds. Until
+    /// a snapshot covers it, the log must not claim a higher commit index.
     pub(super) fn has_unlogged_values(&self) -> bool {
         self.unlogged_below > self.logged_chosen
     }

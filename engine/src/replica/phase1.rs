@@ -1,9 +1,9 @@
-//! Elections and phase 1: canvass, campaign, promise, and the takeover.
+//! Elections and phase 1: pre-vote, prepare, promise, and becoming or ceasing to be the leader.
 
 use super::credible::end_page_within_span;
 use super::desk::Key;
 use super::{Replica, WITNESS_PATIENCE};
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::contract;
 use crate::effects::{Effects, To};
 use crate::fact::Fact;
@@ -17,44 +17,44 @@ use crate::state_machine::StateMachine;
 use crate::time::{Mono, Span};
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Patience is over: asks whether a campaign at this ballot could succeed.
+    /// Starts a pre-vote for `ballot`, after the election timeout has expired.
     pub(super) fn canvass(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        self.abandon(now, fx);
+        self.abandon(fx);
         fx.sends.push((To::Peers, Message::Canvass { ballot }));
         let alone = self
             .quorum
             .is_reached(NodeSet::from_iter([self.config.node]));
-        if self
-            .probe
-            .flip(Bug::DeafCandidateDeposesForever, alone, true)
-        {
+        if self.flip(Bug::DeafCandidateDeposesForever, alone, true) {
             self.campaign(now, ballot, fx);
         }
     }
 
-    /// Whether promises may still come that take their time on slow disks: one of this node, or those that its
-    /// campaign has asked for, and that tell all that it lacks. At another ballot all of them would begin anew.
+    /// Whether to postpone the next election because promises may still be waiting for slow disks.
+    /// That is so if this replica's own promise is not durable yet, or if its campaign is recent
+    /// and its prepare still starts at the commit index. A new ballot would make every disk start
+    /// over.
     pub(super) fn awaits_promises(&mut self, now: Mono) -> bool {
         if self.disk_hangs(now, WITNESS_PATIENCE) {
             return false;
         }
         let campaign = self.elector.campaigns_for(now);
-        let patience = Span(self.config.election_max.0.saturating_mul(WITNESS_PATIENCE));
-        let has_time = campaign.is_some_and(|time| time < patience);
-        let asks_rightly = match self.proposer.phase() {
+        let limit = Span(self.config.election_max.0.saturating_mul(WITNESS_PATIENCE));
+        let has_time = campaign.is_some_and(|time| time < limit);
+        let is_prepare_current = match self.proposer.phase() {
             Phase::Recovering(recovery) => recovery.from == self.learner.chosen_below(),
             Phase::Idle | Phase::Leading(_) => false,
         };
-        self.outbox.awaits_promise() || (asks_rightly && has_time)
+        self.outbox.awaits_promise() || (is_prepare_current && has_time)
     }
 
+    /// Answers a peer's pre-vote request.
     pub(super) fn on_canvass(&mut self, now: Mono, from: NodeId, ballot: Ballot, fx: &mut Effects) {
         self.learn_of(ballot);
         let promised = self.acceptor.promised();
-        let would = self.elector.grants(ballot, promised, now, &mut self.probe);
-        // Another promise would wait for the one that is on its way to the disk.
+        let is_eligible = self.elector.grants(ballot, promised, now, &mut self.probe);
+        // A new promise would have to wait for the promise that is being written.
         let is_free = !self.outbox.awaits_promise() && !self.disk_hangs(now, WITNESS_PATIENCE);
-        let granted = would && self.lost.is_none() && is_free;
+        let granted = is_eligible && self.lost.is_none() && is_free;
         fx.sends.push((
             To::One(from),
             Message::CanvassReply {
@@ -66,6 +66,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         ));
     }
 
+    /// Counts a pre-vote reply. The reply also lets a replica that hears no leader catch up.
     pub(super) fn on_canvass_reply(
         &mut self,
         now: Mono,
@@ -83,30 +84,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Somebody has promised this ballot, or wants to lead it: the next campaign is above it.
+    /// Notes a ballot that a peer has promised or asked for, so that the next campaign exceeds it.
     fn learn_of(&mut self, ballot: Ballot) {
-        if self
-            .probe
-            .flip(Bug::RefusalTeachesNoBallot, ballot > self.seen, false)
-        {
+        if self.flip(Bug::RefusalTeachesNoBallot, ballot > self.seen, false) {
             self.seen = ballot;
         }
     }
 
-    /// Begins a campaign: the peers are asked once this node's own promise is durable, so a ballot
-    /// is never used twice.
+    /// Starts a campaign. The prepare is sent only once this replica's own promise is durable, so
+    /// that no ballot is used twice, even across a crash.
     pub(super) fn campaign(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        // It was granted this before its log was damaged, perhaps.
+        // A pre-vote grant can arrive late, from before the corruption was found.
         if self.lost.is_some() {
             return;
         }
-        let promised = self.acceptor.promised();
-        if self.probe.flip(
-            Bug::BallotReuseAfterRestart,
-            ballot <= promised,
-            ballot < promised,
-        ) || !self.acceptor.on_prepare(ballot, &mut self.probe)
-        {
+        let is_used = ballot <= self.acceptor.promised();
+        let is_used = self.bug_ballot_reuse_is_allowed(ballot, is_used);
+        if is_used || !self.acceptor.on_prepare(ballot, &mut self.probe) {
             return;
         }
         self.seen = self.seen.max(ballot);
@@ -115,28 +109,30 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.ask_for_promise(ballot, AfterPromise::Campaign, fx);
     }
 
+    /// Asks the disk to make the promise of `ballot` durable, and queues `then` until it is.
     pub(super) fn ask_for_promise(&mut self, ballot: Ballot, then: AfterPromise, fx: &mut Effects) {
         self.outbox.after_promise(ballot, then, &mut self.probe);
         fx.promise = Some(ballot);
     }
 
-    /// The promise of this ballot is durable; goes on with what waited for it.
+    /// Runs an action that waited for the promise of `ballot` to become durable.
     pub(super) fn go_on(
         &mut self,
         now: Mono,
         ballot: Ballot,
-        what: AfterPromise,
+        action: AfterPromise,
         fx: &mut Effects,
     ) {
         contract!(
             self.probe,
             PromiseIsDurableFirst,
             self.outbox.has_promise(ballot),
-            "{ballot} is not durable, and what waits for it goes on"
+            "an action that needs the promise of ballot {ballot} ran before that promise was \
+             durable"
         );
-        match what {
+        match action {
             AfterPromise::Promise(to, message) => {
-                // Only now can the candidate go on.
+                // The candidate could not proceed until now, so restart the election timer.
                 if self.elector.followed().is_none() {
                     self.elector.on_promise(ballot, now, &mut self.probe);
                 }
@@ -153,47 +149,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
+    /// Sends the prepare for `ballot` to all peers, and counts this replica's own promise.
     fn recover_votes(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
-        let below = self.learner.chosen_below();
-        let heard = self.librarian.target();
-        let skips = self
-            .probe
-            .flip(Bug::Phase1SkipsHeardPrefix, false, heard > below);
-        let from = if skips { heard } else { below };
-        let entitled = self.led.is_some();
-        if self.probe.flip(Bug::SkipPhase1IfWasLeader, false, entitled) {
-            let next = self
-                .acceptor
-                .votes_from(from)
-                .last()
-                .map_or(from, |(slot, _)| slot.next());
-            self.proposer.usurp(ballot, next);
-            self.take_over(now, ballot, fx);
-            return;
-        }
+        let from = self.learner.chosen_below();
+        let from = self.bug_phase1_skips_heard_prefix(from);
+        return_if!(self.bug_skip_phase1_if_was_leader(now, ballot, from, fx));
         self.proposer.recover(ballot, from, now);
         fx.sends
             .push((To::Peers, Message::Prepare { ballot, from }));
         let (mut votes, _) = self.votes_page(from, u64::MAX);
-        if self
-            .probe
-            .flip(Bug::CandidateSkipsOwnVotes, false, !votes.is_empty())
-        {
-            votes.clear();
-        }
-        self.on_promise(
-            now,
-            self.config.node,
-            ballot,
-            Page {
-                from,
-                votes,
-                next: None,
-            },
-            fx,
-        );
+        self.bug_candidate_skips_own_votes(&mut votes);
+        let next = None;
+        let page = Page { from, votes, next };
+        self.on_promise(now, self.config.node, ballot, page, fx);
     }
 
+    /// Answers a prepare with a page of the promise that starts at `slot`, or rejects it.
     pub(super) fn on_prepare(
         &mut self,
         now: Mono,
@@ -207,21 +178,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return;
         }
         let forgotten = slot < self.librarian.first();
-        if self
-            .probe
-            .flip(Bug::ForgottenSlotsAreEmpty, forgotten, false)
-        {
-            // It cannot be told of all that was voted for, and has to catch up first.
+        if self.flip(Bug::ForgottenSlotsAreEmpty, forgotten, false) {
+            // The accepts in compacted slots cannot be reported, so the candidate must catch up
+            // first.
             return self.tell_chosen(from, slot, fx);
         }
         let before = self.acceptor.promised();
-        let lags = slot < self.learner.chosen_below();
-        if self
-            .probe
-            .flip(Bug::ConstrainedElectionRefused, false, lags)
-        {
-            return;
-        }
+        return_if!(self.bug_constrained_election_refused(slot));
         if !self.acceptor.on_prepare(ballot, &mut self.probe) {
             fx.sends.push((
                 To::One(from),
@@ -235,20 +198,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if ballot > before {
             self.step_down(now, fx);
         }
-        let goes_on = ballot > before || slot > self.asked_from;
-        if goes_on {
+        let is_progress = ballot > before || slot > self.asked_from;
+        if is_progress {
             self.asked_from = slot;
         }
-        // Each further page of what is open is progress, and whoever makes some is given time again. Who only
-        // lags is not waited for.
+        // A request for a further page of uncommitted slots is progress, and restarts the election
+        // timer. A candidate that is only catching up gets no extra time.
         let open = slot >= self.learner.chosen_below() && self.elector.followed().is_none();
-        if ballot > before || (goes_on && open) {
+        if ballot > before || (is_progress && open) {
             self.elector.on_promise(ballot, now, &mut self.probe);
         }
-        // The first answer may still be on a narrow link, and all that this node says next would wait behind
-        // copies of it. In case it is lost, a single vote is enough to go on from.
-        let is_told = !goes_on && self.outbox.has_promise(ballot);
-        let bytes = if is_told {
+        // A repeated prepare gets a single accept. The first reply may still be on a slow link,
+        // where full copies would delay every later message. If it was lost, the candidate
+        // continues from there.
+        let was_answered = !is_progress && self.outbox.has_promise(ballot);
+        let bytes = if was_answered {
             0
         } else {
             self.config.message_bytes
@@ -270,17 +234,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// What this node has to say of the slots from `from` on: what it knows to be chosen, and its
-    /// votes. With the slot where the next page starts.
+    /// Builds a promise page of about `bytes` bytes with the chosen values and accepts from slot
+    /// `from` on. Also returns the first slot of the next page, if there is more.
     fn votes_page(&mut self, from: Slot, bytes: u64) -> (Vec<Vote>, Option<Slot>) {
         let promised = self.acceptor.promised();
         let below = self.learner.chosen_below();
         let mut left = bytes;
         let mut page: Vec<Vote> = Vec::new();
-        let empty = self
-            .probe
-            .flip(Bug::TruncatedPrefixReadAsEmpty, false, from < below);
-        let first = if empty { below } else { from };
+        let first = self.bug_truncated_prefix_read_as_empty(from);
         let chosen = (first.0..below.0).map(Slot).filter_map(|slot| {
             let value = self.librarian.get(slot)?.clone();
             Some(Vote {
@@ -311,40 +272,22 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         for vote in chosen.chain(open) {
             let size = vote.value.0.len() as u64 + 32;
             if !page.is_empty() && size > left {
-                let skips = self.probe.flip(Bug::PromisePageSkipsBoundary, false, true);
-                next = Some(Slot(vote.slot.0 + u64::from(skips)));
+                next = Some(vote.slot);
                 break;
             }
             left = left.saturating_sub(size);
             page.push(vote);
         }
+        let next = self.bug_promise_page_skips_boundary(next);
         let within = |vote: &Vote| vote.chosen || vote.ballot <= promised;
         contract!(
             self.probe,
             OneBVotesWithinPromise,
             page.iter().all(within),
-            "reports a vote above its promise {promised}"
+            "a promise for ballot {promised} reports an accept at a higher ballot"
         );
-        let in_flight = |vote: &Vote| {
-            let cast = self.acceptor.vote(vote.slot);
-            !vote.chosen && cast.is_some_and(|cast| !self.outbox.has_record(cast.lsn))
-        };
-        let any = || page.iter().any(in_flight);
-        if self
-            .probe
-            .flip_with(Bug::PromiseOmitsVotesInFlight, false, any)
-        {
-            page.retain(|vote| !in_flight(vote));
-        }
-        for vote in &mut page {
-            if self.probe.flip(
-                Bug::PromiseReportsPromisedAsAccepted,
-                false,
-                !vote.chosen && vote.ballot != promised,
-            ) {
-                vote.ballot = promised;
-            }
-        }
+        self.bug_promise_omits_votes_in_flight(&mut page);
+        self.bug_promise_reports_promised_as_accepted(&mut page);
         (page, next)
     }
 
@@ -366,7 +309,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Catch-up has brought something, which promises need not tell.
+    /// Tells phase 1 that catch-up has advanced the commit index, so promises can skip those slots.
     pub(super) fn on_caught_up(&mut self, now: Mono, fx: &mut Effects) {
         if self.proposer.on_caught_up(now) {
             self.elector.on_progress(now, true, &mut self.probe);
@@ -374,16 +317,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Asks for those next pages of promises that do not wait for catch-up.
+    /// Requests the next page of each promise that is not waiting for catch-up.
     pub(super) fn ask_for_pages(&mut self, now: Mono, fx: &mut Effects) {
         let Stand::Campaigning(ballot) = self.elector.stand() else {
             return;
         };
-        let (below, heard) = (self.learner.chosen_below(), self.librarian.target());
-        let skips = self
-            .probe
-            .flip(Bug::PagesSkipWhatIsFetched, false, heard > below);
-        let known = if skips { heard } else { below };
+        let (known, heard) = (self.learner.chosen_below(), self.librarian.target());
+        let known = self.bug_pages_skip_what_is_fetched(known);
         for (peer, from) in self.proposer.next_pages(now, known, heard) {
             self.elector.on_progress(now, from < heard, &mut self.probe);
             fx.sends
@@ -391,10 +331,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Phase 1 is complete: leads, and proposes again at its own ballot whatever might be chosen.
+    /// Becomes the leader after phase 1, and proposes again every value that might have been
+    /// chosen.
     pub(super) fn take_over(&mut self, now: Mono, ballot: Ballot, fx: &mut Effects) {
         let chosen_end = self.learner.chosen_end();
-        let plan = self
+        let recovered = self
             .proposer
             .lead(chosen_end, &self.quorum, &mut self.probe);
         self.probe.fact(|| Fact::Led(ballot));
@@ -405,13 +346,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.learner.lead(ballot, &mut self.probe);
         contract!(
             self.probe,
-            ReadsAreOfOneLeadership,
+            NewLeaderHasNoQueuedReads,
             self.reads.queue.is_empty(),
-            "{} reads of before wait as {ballot} begins to lead",
+            "{} reads from an earlier ballot are still queued when the replica becomes leader at \
+             ballot {ballot}",
             self.reads.queue.len()
         );
         self.reads.restart();
-        for vote in plan {
+        for vote in recovered {
             if vote.chosen {
                 self.learn(now, vote.slot, vote.value, fx);
             } else {
@@ -423,6 +365,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.advance(now, fx);
     }
 
+    /// Resigns if a peer has rejected the current ballot in favour of a higher ballot.
     pub(super) fn on_reject(
         &mut self,
         now: Mono,
@@ -432,41 +375,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         self.learn_of(promised);
-        let mine = match self.proposer.phase() {
+        let current = match self.proposer.phase() {
             Phase::Idle => None,
             Phase::Recovering(recovery) => Some(recovery.ballot),
             Phase::Leading(lead) => Some(lead.ballot),
         };
-        if mine != Some(ballot) || promised <= ballot {
+        if current != Some(ballot) || promised <= ballot {
             return;
         }
-        if self.elector.leads().is_some() && self.probe.flip(Bug::CommitOnNack, false, true) {
-            let end = self.proposer.next().unwrap_or_default();
-            let open: Vec<Slot> = (self.learner.chosen_below().0..end.0).map(Slot).collect();
-            self.on_accepted(now, from, ballot, &open, fx);
-        }
-        if self.elector.leads().is_some()
-            && self.probe.flip(Bug::TimerResetByDeposedLeader, false, true)
-        {
-            // The mutant takes a refusal for an answer like any other, and goes on speaking.
-            self.elector.on_answer(from, now);
-            return;
-        }
-        if self.elector.leads().is_some()
-            && self.probe.flip(Bug::RetryTimerBumpsBallot, false, true)
-        {
-            let bumped = promised.next_for(self.config.node);
-            let next = self.proposer.next().unwrap_or_default();
-            self.proposer.usurp(bumped, next);
-            self.elector.lead(bumped, now, &mut self.probe);
-            self.learner.lead(bumped, &mut self.probe);
-            return;
-        }
+        self.bug_commit_on_nack(now, from, ballot, fx);
+        return_if!(self.bug_deposed_leader_ignores_reject(now, from));
+        return_if!(self.bug_retry_timer_bumps_ballot(now, promised));
         self.resign(now, fx);
     }
 
-    /// Stops leading or campaigning while some may still follow it: they are told, so that they
-    /// need not wait until they miss it.
+    /// Steps down. A leader first tells its followers, so that they need not wait for a timeout.
     pub(super) fn resign(&mut self, now: Mono, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
             fx.sends.push((To::Peers, Message::Resign { ballot }));
@@ -480,41 +403,33 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Stops leading or campaigning, if it did.
+    /// Becomes a follower, if this replica is a leader or candidate.
     pub(super) fn step_down(&mut self, now: Mono, fx: &mut Effects) {
         if !self.strives() {
             return;
         }
-        self.abandon(now, fx);
+        self.abandon(fx);
         self.elector.step_down(now, &mut self.probe);
     }
 
-    /// Drops what only a proposer has: clients whose commands were never proposed are told; the
-    /// others may still be answered.
-    fn abandon(&mut self, _: Mono, fx: &mut Effects) {
+    /// Drops the proposer's state. Pending reads and commands that were never proposed are refused.
+    /// Commands in flight stay pending, because they may still be chosen.
+    fn abandon(&mut self, fx: &mut Effects) {
         if let Some(ballot) = self.elector.leads() {
             self.probe.fact(|| Fact::SteppedDown(ballot));
         }
         let unproposed = self.proposer.resign(&mut self.probe);
         for command in unproposed {
-            // Perhaps it has asked again by another connection, or was answered meanwhile.
+            // The client may have retried on another connection, or may already have its reply.
             if let Some(from) = self.desk.leave(Key::of(command.id, command.from)) {
                 self.refuse(from, command.id, fx);
             }
         }
-        let none = self.reads.queue.is_empty();
-        if self.probe.flip(Bug::ReadsSurviveStepDown, true, none) {
+        if !self.bug_reads_survive_step_down() {
             for read in self.reads.drain() {
                 self.refuse(read.from, read.id, fx);
             }
         }
-        if self
-            .probe
-            .flip(Bug::DefiniteFailOnStepdown, false, !self.desk.is_empty())
-        {
-            for (id, from) in self.desk.drain() {
-                self.refuse(from, id, fx);
-            }
-        }
+        self.bug_definite_fail_on_stepdown(fx);
     }
 }

@@ -1,4 +1,4 @@
-//! What a leader asks of others in phase 2: its values on their way, asked again, and counted.
+//! The leader's side of phase 2: sending accepts, counting acknowledgements and retransmitting.
 
 use super::Replica;
 use crate::bugs::Bug;
@@ -13,7 +13,7 @@ use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
-    /// Sends a value on its way at the ballot that this node leads, and votes for it.
+    /// Proposes `value` in `slot` to all acceptors, including the leader's own.
     pub(super) fn propose(&mut self, now: Mono, slot: Slot, value: Value, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;
@@ -22,7 +22,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             self.probe,
             ProposalsAboveChosen,
             !self.learner.is_chosen(slot),
-            "slot {slot} is chosen, and proposed again at {ballot}"
+            "the leader proposed at ballot {ballot} in slot {slot}, which it knows to be chosen"
         );
         self.leads_at_its_promise(ballot);
         self.proposer
@@ -42,14 +42,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         let cast = self.acceptor.vote(slot).map(|cast| cast.ballot);
         contract!(
             self.probe,
-            LeadersVoteForTheirOwn,
+            LeaderAcceptsItsProposal,
             cast == Some(ballot),
-            "proposes in slot {slot} at {ballot}, and its own vote is at {}",
+            "the leader proposed in slot {slot} at ballot {ballot}, but its own acceptor has \
+             accepted {} there",
             OrNothing(cast)
         );
-        if self.probe.flip(Bug::LeaderSelfAckBeforeFsync, false, true) {
-            self.count_vote(now, me, ballot, slot);
-        }
+        self.bug_leader_self_ack_before_fsync(now, ballot, slot);
     }
 
     pub(super) fn on_accepted(
@@ -63,23 +62,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.elector.leads() == Some(ballot) {
             self.elector.on_answer(from, now);
         }
-        let run = match slots {
-            [first, .., last] => first.0..last.0 + 1,
-            _ => 0..0,
-        };
-        let gapped = run.end - run.start > slots.len() as u64;
-        if self.probe.flip(Bug::AckRunFillsGaps, false, gapped) {
-            for slot in run.map(Slot) {
-                self.count_vote(now, from, ballot, slot);
-            }
-        }
+        self.bug_ack_run_fills_gaps(now, from, ballot, slots);
         for slot in slots {
             self.count_vote(now, from, ballot, *slot);
         }
         self.advance(now, fx);
     }
 
-    /// Counts a durable vote; the one that makes a quorum makes the slot chosen.
+    /// Counts a durable accept of `voter`, and marks the slot as chosen if that completes a quorum.
     pub(super) fn count_vote(&mut self, now: Mono, voter: NodeId, ballot: Ballot, slot: Slot) {
         if self.elector.leads().is_none() || self.proposer.proposal(slot).is_none() {
             return;
@@ -94,10 +84,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Proposes what phase 1 brought back, and then batches, while the window has room.
+    /// Fills the window, first with the values recovered in phase 1 and then with new batches.
     pub(super) fn pump(&mut self, now: Mono, fx: &mut Effects) {
         while let Some((slot, value)) = self.proposer.recovered() {
-            // Of what catch-up has brought, phase 1 may have heard a part, or nothing.
+            // Catch-up may have learned the slot without phase 1 reporting it as chosen.
             if !self.learner.is_chosen(slot) {
                 self.propose(now, slot, value, fx);
             }
@@ -107,7 +97,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Sends again what has been on its way for too long, to those who have not voted and seem to lack it.
+    /// Retransmits overdue accepts to the peers that have not acknowledged them and seem to lack
+    /// them.
     pub(super) fn retransmit(&mut self, now: Mono, fx: &mut Effects) {
         let Some(ballot) = self.elector.leads() else {
             return;
@@ -116,15 +107,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         for (slot, value) in self.proposer.overdue(now, &mut self.probe) {
             let voters = self.learner.voters(slot);
             let laggards = self.config.peers().filter(|peer| !voters.contains(*peer));
-            for (nth, peer) in laggards.enumerate() {
-                if self
-                    .probe
-                    .flip(Bug::RetransmitToFirstLaggard, false, nth > 0)
-                {
-                    break;
-                }
+            let laggards = self.bug_retransmit_to_first_laggard(laggards);
+            for peer in laggards {
                 let is_lost = self.proposer.sends_again(slot, peer);
-                if !self.probe.flip(Bug::OverdueIsLost, is_lost, true) {
+                if !self.flip(Bug::OverdueIsLost, is_lost, true) {
                     continue;
                 }
                 fx.sends.push((

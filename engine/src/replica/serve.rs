@@ -1,4 +1,4 @@
-//! Clients: what a request leads to, and when it is answered.
+//! Client requests: admitting commands, serving reads and sending replies.
 
 use synod_port::files::Bytes;
 
@@ -7,7 +7,7 @@ use super::desk::{Key, Read};
 use crate::bugs::Bug;
 use crate::contract;
 use crate::effects::Effects;
-use crate::ids::{Ballot, ClientAddr, NodeId, Origin, Place, SessionId, Slot};
+use crate::ids::{Ballot, ClientAddr, NodeId, Origin, Place, SessionId};
 use crate::message::{Outcome, Reply, Request, RequestId};
 use crate::probe::Probe;
 use crate::roles::executor::Ending;
@@ -15,10 +15,11 @@ use crate::roles::proposer::Queued;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// Behind results of so many bytes, reads that would be answered in the same step are told to come back later.
+/// The limit on the bytes of read results in a step. Once it is reached, further reads get `Busy`.
 pub(super) const READ_BYTES: usize = 16 << 20;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
+    /// Answers a request from the reply cache, refuses it, or queues it.
     pub(super) fn serve(
         &mut self,
         now: Mono,
@@ -47,10 +48,11 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                     let slot = self.executor.applied_below();
                     contract!(
                         self.probe,
-                        OnlyWhatWasOpenIsGone,
+                        GoneSessionWasRegistered,
                         outcome != Outcome::SessionGone
                             || session < SessionId::at(Place { slot, index: 0 }),
-                        "calls session {} gone, and has applied the slots below {slot} alone",
+                        "session {} is reported gone, but its registration is not below the \
+                         applied index {slot}",
                         session.0
                     );
                     fx.replies.push((from, Reply { to: id, outcome }));
@@ -81,12 +83,9 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.is_behind() || self.is_low_on_space() {
             return busy(from, id, fx);
         }
-        let taken = self.desk.wait(Key::of(id, from), from, ballot);
-        let under_way = taken == Some(ballot);
-        if self
-            .probe
-            .flip(Bug::RetryThoughtUnderWay, under_way, taken.is_some())
-        {
+        let admitted_at = self.desk.wait(Key::of(id, from), from, ballot);
+        let is_pending = admitted_at == Some(ballot);
+        if self.flip(Bug::RetryThoughtUnderWay, is_pending, admitted_at.is_some()) {
             return;
         }
         if self.crowds_out(now, ballot, from, id) {
@@ -94,7 +93,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             return busy(from, id, fx);
         }
         if let Err(command) = self.proposer.enqueue(command) {
-            if self.probe.flip(Bug::BusyRequestStaysOnDesk, true, false) {
+            if self.flip(Bug::BusyRequestStaysOnDesk, true, false) {
                 self.desk.leave(Key::of(command.id, command.from));
             }
             return busy(from, command.id, fx);
@@ -102,7 +101,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.pump(now, fx);
     }
 
-    /// Whether this request, which is on the desk, would close a session before its client had time to use it.
+    /// Whether this pending request is a registration that would evict an unused session during
+    /// that session's grace period.
     fn crowds_out(&mut self, now: Mono, ballot: Ballot, client: ClientAddr, id: RequestId) -> bool {
         let RequestId::Nonce(nonce) = id else {
             return false;
@@ -120,13 +120,13 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         };
         let applied = self.executor.applied_below();
         let grace = self.config.election_max;
-        let keeps = self.admission.keeps(opened, applied, now, grace);
-        self.probe.flip(Bug::UnusedSessionEvicted, keeps, false)
+        let is_protected = self.admission.keeps(opened, applied, now, grace);
+        self.flip(Bug::UnusedSessionEvicted, is_protected, false)
     }
 
-    /// A read sees everything that was chosen before it came, and is answered once a round that
-    /// began after it came confirms that nobody else led meanwhile (Raft thesis 6.4). What phase 1
-    /// reported counts as chosen before.
+    /// Queues a linearizable read (ReadIndex, Raft thesis 6.4). The read index covers the commit
+    /// index and all slots recovered in phase 1. The read is answered once those slots are applied
+    /// and a quorum has acknowledged a heartbeat round that started after the read arrived.
     fn serve_read(
         &mut self,
         now: Mono,
@@ -145,36 +145,26 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         if self.reads.queue.len() >= self.config.queue {
             return busy(from, id, fx);
         }
-        let known = self.learner.chosen_below();
-        let early = self
-            .probe
-            .flip(Bug::ReadBeforeRecoveryCommits, false, known < recovered_end);
-        let below = if early {
-            known
-        } else {
-            known.max(recovered_end)
-        };
+        let below = self.learner.chosen_below().max(recovered_end);
+        let below = self.bug_read_before_recovery_commits(below);
         contract!(
             self.probe,
             ReadIndexCoversRecovery,
             below >= recovered_end,
-            "a read below {below}, and phase 1 reported up to {recovered_end}"
+            "read index {below} is below {recovered_end}, the end of the slots recovered in phase \
+             1"
         );
         let idle = self.reads.confirmed == self.reads.round;
-        let earlier = self.probe.flip(Bug::ReadIndexAfterConfirm, false, !idle);
-        let fresh = self.elector.hears_quorum(now, &self.quorum);
-        let leased = self.probe.flip(Bug::ReadLeaseFromAckReceipt, false, fresh);
-        let round = if leased {
-            self.reads.confirmed
-        } else {
-            self.reads.round + u64::from(!earlier)
-        };
         let begun = self.reads.round;
+        let round = begun + 1;
+        let round = self.bug_read_index_after_confirm(round);
+        let round = self.bug_read_lease_from_ack_receipt(now, round);
         contract!(
             self.probe,
             ReadsWaitForALaterRound,
             round > begun,
-            "a read waits for round {round}, and {begun} began before it came"
+            "a read relies on heartbeat round {round}, but round {begun} had started before the \
+             read arrived"
         );
         self.reads.queue.push_back(Read {
             from,
@@ -183,55 +173,52 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             below,
             round,
         });
-        if idle && !leased {
+        if idle && round > self.reads.confirmed {
             self.heartbeat(now, fx);
         }
         self.serve_reads(fx);
     }
 
-    /// A node answered a confirmation round.
+    /// Counts `node`'s acknowledgement of a heartbeat round, and serves reads once a quorum has
+    /// replied.
     pub(super) fn confirm(&mut self, node: NodeId, round: u64, fx: &mut Effects) {
         let current = self.reads.round;
-        let other = self.probe.flip(
-            Bug::ReadConfirmedByLateAnswer,
-            round != current,
-            round > current,
-        );
-        if other || current == self.reads.confirmed {
+        let is_stale = round != current;
+        let is_stale = self.bug_read_confirmed_by_late_answer(round, is_stale);
+        if is_stale || current == self.reads.confirmed {
             return;
         }
-        let again = !self.reads.answers.insert(node) && node != self.config.node;
-        let twice = self
-            .probe
-            .flip(Bug::ReadConfirmedByOnePeerTwice, false, again);
+        let is_new = self.reads.answers.insert(node);
         let (round, answers) = (current, self.reads.answers);
-        let counted_twice = twice && answers.len() + 1 >= self.quorum.size();
-        if !self.quorum.is_reached(answers) && !counted_twice {
+        let is_quorum = self.quorum.is_reached(answers);
+        let is_quorum = self.bug_read_confirmed_by_one_peer_twice(node, is_new, is_quorum);
+        if !is_quorum {
             return;
         }
         contract!(
             self.probe,
             ReadsAreConfirmedByAQuorum,
             self.quorum.is_reached(answers),
-            "round {round} is confirmed by {} nodes",
+            "heartbeat round {round} was confirmed by {} replicas, which is not a quorum",
             answers.len()
         );
         self.reads.confirmed = round;
         self.serve_reads(fx);
         if self.reads.queue.iter().any(|read| read.round > round) {
-            // Reads that came during the round need one that begins now. Those that are confirmed,
-            // and wait until they may be answered, do not.
+            // Reads that arrived during this round need a new round at once. Confirmed reads that
+            // only wait for their read index do not.
             self.heartbeat_at = Mono(0);
         }
     }
 
+    /// Answers, in arrival order, the reads whose round is confirmed and whose read index is
+    /// applied.
     pub(super) fn serve_reads(&mut self, fx: &mut Effects) {
         let below = self.executor.applied_below();
         let mut bytes = 0;
         while let Some(read) = self.reads.queue.front() {
-            let applied = self
-                .probe
-                .flip(Bug::ReadIgnoresApplyLag, below >= read.below, true);
+            let applied = below >= read.below;
+            let applied = self.probe.flip(Bug::ReadIgnoresApplyLag, applied, true);
             if read.round > self.reads.confirmed || !applied {
                 return;
             }
@@ -242,7 +229,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.probe,
                 ReadSeesItsIndex,
                 below >= read.below,
-                "a read below {} is answered below {below}",
+                "stale read: read index {}, applied index {below}",
                 read.below
             );
             if bytes >= READ_BYTES {
@@ -251,9 +238,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
             let result = self.executor.read(&read.operation);
             bytes += result.len();
-            let more = read.below < below;
-            let by_index = self.probe.flip(Bug::ReadNamesItsIndex, false, more);
-            let below = if by_index { read.below } else { below };
+            let below = self.bug_read_names_its_index(&read, below);
             fx.replies.push((
                 read.from,
                 Reply {
@@ -264,7 +249,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// The command that was applied last ended so: whoever waits for this is told.
+    /// Sends the outcome of the command that was just applied, if its client waits at this replica.
     pub(super) fn answer(&mut self, key: Key, ended: Ending, fx: &mut Effects) {
         if let Ending::Done(place) = ended {
             let below = self.executor.applied_below();
@@ -272,7 +257,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
                 self.probe,
                 ReplySentIsAllowed,
                 place.slot < below,
-                "a reply of slot {}, and the next to apply is {below}",
+                "a reply is sent for slot {}, which is not below the applied index {below}",
                 place.slot
             );
         }
@@ -282,20 +267,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Answers whoever waits longest, which only a mutant does.
-    pub(super) fn answer_oldest(&mut self, slot: Slot, fx: &mut Effects) {
-        if let Some(key) = self.desk.first()
-            && let Some(from) = self.desk.leave(key)
-        {
-            let outcome = Outcome::Done {
-                place: Place { slot, index: 0 },
-                result: [1].into(),
-            };
-            let to = key.id;
-            fx.replies.push((from, Reply { to, outcome }));
-        }
-    }
-
+    /// Replies `NotLeader`, with the current leader as a hint if it is known.
     pub(super) fn refuse(&mut self, from: ClientAddr, id: RequestId, fx: &mut Effects) {
         let hint = self
             .elector
@@ -311,7 +283,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
     }
 }
 
-/// Tells a client to come back later.
+/// Tells a client to retry later.
 fn busy(from: ClientAddr, to: RequestId, fx: &mut Effects) {
     let outcome = Outcome::Busy;
     fx.replies.push((from, Reply { to, outcome }));

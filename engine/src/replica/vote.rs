@@ -1,8 +1,9 @@
-//! The votes of a replica: cast, kept, and acknowledged once they are durable.
+//! The acceptor's side of phase 2: accepting values, logging them, and acknowledging them once they
+//! are durable.
 
 use super::Replica;
 use super::credible::SPAN_MAX;
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;
 use crate::effects::{Effects, To};
@@ -15,13 +16,13 @@ use crate::roles::acceptor::Verdict;
 use crate::state_machine::StateMachine;
 use crate::time::Mono;
 
-/// A hint of what is chosen goes into the log each time that it has grown by so many slots.
+/// The commit index is logged with the next record once it has advanced by this many slots.
 const CHOSEN_HINT_EVERY: u64 = 8;
 
 impl<M: StateMachine, P: Probe> Replica<M, P> {
     #[expect(
         clippy::too_many_arguments,
-        reason = "the fields of an accept, taken apart by the caller"
+        reason = "the arguments are the fields of the message"
     )]
     pub(super) fn on_accept(
         &mut self,
@@ -44,22 +45,23 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// A leader whose ballot is not deposed here has spoken.
+    /// Follows the leader of `ballot`, which must not be below this replica's promise.
     pub(super) fn follow(&mut self, now: Mono, from: NodeId, ballot: Ballot, fx: &mut Effects) {
         if from != self.config.node && ballot.node == from {
             let promised = self.acceptor.promised();
             contract!(
                 self.probe,
-                FollowsNobodyWhoIsDeposed,
+                DeposedLeaderIsNotFollowed,
                 ballot >= promised,
-                "follows {ballot}, having promised {promised}"
+                "the replica starts to follow ballot {ballot} after it promised the higher ballot \
+                 {promised}"
             );
             self.step_down(now, fx);
             self.elector.on_leader(ballot, now, &mut self.probe);
         }
     }
 
-    /// Asks the acceptor for a vote, and answers when the disk allows it.
+    /// Passes an accept to the acceptor. Logs a new accept and acknowledges it once it is durable.
     pub(super) fn consider(
         &mut self,
         now: Mono,
@@ -70,23 +72,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         fx: &mut Effects,
     ) {
         if self.learner.is_chosen(slot) {
-            let foreign = from != self.config.node;
-            if self
-                .probe
-                .flip(Bug::AcceptInChosenSlotAcked, false, foreign)
-            {
-                let slots = vec![slot];
-                fx.sends
-                    .push((To::One(from), Message::Accepted { ballot, slots }));
-                return;
-            }
-            let forgotten = slot < self.librarian.first();
-            if self
-                .probe
-                .flip(Bug::AcceptIntoTruncatedSlot, false, forgotten)
-            {
-                panic!("slot {slot} is below the first, {}", self.librarian.first());
-            }
+            return_if!(self.bug_accept_in_chosen_slot_acked(from, ballot, slot, fx));
+            self.bug_accept_into_truncated_slot(slot);
             self.tell_chosen(from, slot, fx);
             return;
         }
@@ -119,7 +106,7 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             }
             Verdict::Again(lsn) => {
                 let durable = self.outbox.has_record(lsn);
-                if self.probe.flip(Bug::ResentAcceptAckedAtOnce, durable, true) {
+                if self.flip(Bug::ResentAcceptAckedAtOnce, durable, true) {
                     self.acknowledge(now, &[ack], fx);
                 } else {
                     self.outbox.after_record_again(lsn, ack);
@@ -150,14 +137,15 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an ignored one.
+    /// Whether this acceptor takes a peer's accept for `slot` now. The leader retransmits an accept
+    /// that is ignored.
     fn has_room_for(&self, slot: Slot) -> bool {
         let is_near = slot.since(self.learner.chosen_below()) <= SPAN_MAX;
         is_near && !self.is_behind() && self.has_space_for(slot)
     }
 
-    /// Whether this node durably voted so, as far as it still knows: its vote may have risen since,
-    /// and is forgotten when the slot is chosen.
+    /// Whether the replica's state is consistent with a durable accept of `slot` at `ballot`. The
+    /// accept may since have been superseded, or dropped because the slot is committed.
     fn has_voted(&self, slot: Slot, ballot: Ballot) -> bool {
         let vote = self.acceptor.vote(slot);
         slot < self.learner.chosen_below()
@@ -166,13 +154,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             })
     }
 
+    /// Appends `record` to the log, after a commit index record if that is due.
     pub(super) fn record(&mut self, record: Record, fx: &mut Effects) -> Lsn {
         let chosen = self.learner.chosen_below();
         contract!(
             self.probe,
             LoggedChosenMonotonic,
             chosen >= self.logged_chosen,
-            "{chosen}, and the log says {}",
+            "the commit index {chosen} is below the logged commit index {}",
             self.logged_chosen
         );
         if chosen.since(self.logged_chosen) >= CHOSEN_HINT_EVERY {
@@ -182,24 +171,21 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.outbox.append()
     }
 
-    /// Logs that every slot below is chosen, and that what is in the log of each is right.
+    /// Logs the commit index `chosen`. This asserts that the latest record of each earlier slot
+    /// holds the chosen value.
     pub(super) fn log_chosen(&mut self, chosen: Slot, fx: &mut Effects) {
         if self.has_unlogged_values() {
             return;
         }
         self.logged_chosen = chosen;
         self.outbox.append();
-        let heard = self.librarian.target();
-        let hearsay = self
-            .probe
-            .flip(Bug::HintFromHeardCommitPoint, false, heard > chosen);
-        let slot = if hearsay { heard } else { chosen };
+        let slot = self.bug_hint_from_heard_commit_point(chosen);
         let end = self.learner.chosen_end().max(self.acceptor.end());
         fx.records.push(Record::ChosenBelow { slot, end });
     }
 
-    /// What was open when this node started is chosen by now, and the log says so: else each start of a
-    /// cluster that has nothing to do would cast those votes anew, in a segment of its own.
+    /// Logs the commit index once it covers the accepts that were uncommitted at startup. Otherwise
+    /// an idle cluster would accept those slots again at every restart, each time in a new segment.
     pub(super) fn close_the_log(&mut self, chosen: Slot, fx: &mut Effects) {
         if self.open_below > self.logged_chosen && chosen >= self.open_below && self.lost.is_none()
         {
@@ -207,8 +193,8 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         }
     }
 
-    /// Votes whose records are durable: answers the proposers, one message for each run of equal
-    /// ballots.
+    /// Acknowledges durable accepts, with a single message for each run of the same proposer and
+    /// ballot.
     pub(super) fn acknowledge(&mut self, now: Mono, acks: &[Ack], fx: &mut Effects) {
         for run in acks.chunk_by(|one, two| (one.to, one.ballot) == (two.to, two.ballot)) {
             let Some(Ack { to, ballot, .. }) = run.first().copied() else {
@@ -216,9 +202,10 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             };
             contract!(
                 self.probe,
-                VotesCountUnderADurablePromise,
+                AckNeedsDurablePromise,
                 self.outbox.has_promise(ballot),
-                "answers for votes at {ballot}, and no promise of it is durable"
+                "accepts at ballot {ballot} are acknowledged before the promise of that ballot is \
+                 durable"
             );
             if to == self.config.node {
                 for ack in run {
@@ -229,25 +216,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
             let mut slots: Vec<Slot> = run.iter().map(|ack| ack.slot).collect();
             slots.sort_unstable();
             slots.dedup();
-            let first = slots.first().copied().unwrap_or_default();
-            let before = (self.learner.chosen_below().0..first.0).map(Slot);
-            let gapped = || {
-                let cast = |slot| self.acceptor.vote(slot);
-                let mut votes = before.clone().map(cast);
-                votes.any(|cast| cast.is_none_or(|cast| cast.ballot != ballot))
-            };
-            if self
-                .probe
-                .flip_with(Bug::GappedAcceptCumulativeAck, false, gapped)
-            {
-                slots.splice(0..0, before);
-            }
+            self.bug_gapped_accept_cumulative_ack(ballot, &mut slots);
             for slot in &slots {
                 contract!(
                     self.probe,
                     TwoBMessageHasVote,
                     self.has_voted(*slot, ballot),
-                    "says that it voted in slot {slot} at {ballot}"
+                    "the replica acknowledged slot {slot} at ballot {ballot} without a durable \
+                     accept"
                 );
             }
             fx.sends
@@ -256,13 +232,14 @@ impl<M: StateMachine, P: Probe> Replica<M, P> {
         self.advance(now, fx);
     }
 
-    /// Tells a proposer that its slot is decided.
+    /// Tells a proposer that `slot` is already chosen.
     pub(super) fn tell_chosen(&mut self, to: NodeId, slot: Slot, fx: &mut Effects) {
         if to == self.config.node {
             return;
         }
         let value = self.librarian.get(slot).or(self.learner.ahead(slot));
-        // Of what is forgotten it hears how far it is behind.
+        // For a compacted slot the reply has no value, but its commit index shows the peer that it
+        // lags.
         fx.sends.push((
             To::One(to),
             Message::CatchUpReply {

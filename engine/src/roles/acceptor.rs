@@ -1,8 +1,9 @@
-//! The acceptor: promises and votes.
+//! The acceptor: promises and accepts. The API calls an accept (phase 2b) a *vote*.
 //!
-//! It decides; it does not wait. Whether what it decided may be answered is the outbox's business.
-//! Votes below the chosen prefix are forgotten: from there on the librarian answers with what is
-//! chosen.
+//! The acceptor only decides. The outbox delays each reply until the decision is durable. Accepts
+//! below the commit index are dropped, and the chosen log answers for those slots instead.
+
+mod injected;
 
 use crate::bugs::Bug;
 use crate::command::Value;
@@ -12,46 +13,47 @@ use crate::ids::{Ballot, Lsn, Slot};
 use crate::probe::Probe;
 use crate::sorted::Sorted;
 
-/// A vote of this acceptor.
+/// A value that this acceptor has accepted in a slot.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Cast {
-    /// At which ballot.
+    /// The ballot of the accept.
     pub ballot: Ballot,
-    /// For what.
+    /// The accepted value.
     pub value: Value,
-    /// Its record, `Lsn(0)` when it was recovered.
+    /// The log record of the accept, or `Lsn(0)` if it was recovered at startup.
     pub lsn: Lsn,
 }
 
-/// What the acceptor says of an accept.
+/// The acceptor's decision on an accept message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// A new vote, to be recorded.
+    /// The accept is new, and must be logged.
     New,
-    /// A new vote, once the promise of its ballot, which is raised now, is durable.
+    /// The accept is new, but must wait until the promise of its ballot is durable. The promise has
+    /// been raised in memory.
     PromiseFirst,
-    /// It voted so before, with this record.
+    /// The same value was already accepted at this ballot, in this record.
     Again(Lsn),
     /// A higher ballot was promised.
     Refused,
-    /// The same proposer sent another value at the same ballot: not a message of Paxos, and
-    /// ignored.
+    /// Another value was already accepted at this ballot. No correct proposer sends this, and the
+    /// message is ignored.
     Contradiction,
 }
 
-/// Promises and votes of one node.
+/// The promise and the accepts of a replica.
 #[derive(Clone, Hash, Debug, Default)]
 pub struct Acceptor {
-    /// No vote and no promise below this ballot will be given any more.
+    /// The acceptor rejects prepares and accepts below this ballot.
     promised: Ballot,
-    /// The latest vote in each slot that is not known to be chosen here.
+    /// The latest accept in each slot from the commit index on.
     votes: Sorted<Slot, Cast>,
-    /// Votes in slots below are forgotten.
+    /// The accepts below this slot have been dropped.
     truncated: Slot,
 }
 
 impl Acceptor {
-    /// The acceptor that comes back from the files: its promise covers its votes.
+    /// Restores an acceptor from disk. The promise is raised to the highest ballot in `votes`.
     #[must_use]
     pub fn recover(promised: Ballot, votes: Sorted<Slot, Cast>) -> Self {
         let promised = votes
@@ -65,13 +67,14 @@ impl Acceptor {
         }
     }
 
-    /// The highest ballot that was promised, durable or not.
+    /// The highest promised ballot, which may not be durable yet.
     #[must_use]
     pub const fn promised(&self) -> Ballot {
         self.promised
     }
 
-    /// A prepare asks for a promise. Says whether it is given; an equal one is given again.
+    /// Handles a prepare and returns whether `ballot` is promised. A repeated prepare is promised
+    /// again.
     pub fn on_prepare<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) -> bool {
         let refused = ballot < self.promised;
         if probe.flip(Bug::EqualPrepareRefused, refused, ballot <= self.promised) {
@@ -81,8 +84,7 @@ impl Acceptor {
         true
     }
 
-    /// An accept asks for a vote. `covered` says that a promise of this ballot or a higher one is
-    /// durable.
+    /// Decides on an accept message. `covered` is whether the durable promise is at least `ballot`.
     pub fn on_accept<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -92,10 +94,8 @@ impl Acceptor {
         probe: &mut P,
     ) -> Verdict {
         let deposed = ballot < self.promised;
-        let lower_round = ballot.round < self.promised.round;
-        if probe.flip(Bug::AcceptBelowPromise, deposed, false)
-            && probe.flip(Bug::AcceptComparesRoundOnly, true, lower_round)
-        {
+        let deposed = probe.flip(Bug::AcceptBelowPromise, deposed, false);
+        if deposed && !self.bug_accept_compares_round_only(ballot, probe) {
             return Verdict::Refused;
         }
         match self.votes.get(slot) {
@@ -105,18 +105,16 @@ impl Acceptor {
             Some(cast) if cast.ballot == ballot => return Verdict::Contradiction,
             _ => {}
         }
-        if probe.flip(
-            Bug::AcceptDoesNotRaisePromise,
-            ballot > self.promised || !covered,
-            false,
-        ) {
+        let needs_promise = ballot > self.promised || !covered;
+        if probe.flip(Bug::AcceptDoesNotRaisePromise, needs_promise, false) {
             self.raise(ballot, probe);
             return Verdict::PromiseFirst;
         }
         Verdict::New
     }
 
-    /// Casts the vote that [`on_accept`](Self::on_accept) found to be new; its record is `lsn`.
+    /// Stores an accept that [`on_accept`](Self::on_accept) found to be new. `lsn` is its log
+    /// record.
     pub fn cast<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -129,20 +127,21 @@ impl Acceptor {
             probe,
             VotePrecedesMaxBal,
             ballot <= self.promised,
-            "a vote at {ballot} in slot {slot} above the promise {}",
+            "slot {slot} is accepted at ballot {ballot}, above the promised ballot {}",
             self.promised
         );
         contract!(
             probe,
-            VotedBallotsIncrease,
+            AcceptedBallotsIncrease,
             self.votes.get(slot).is_none_or(|old| old.ballot < ballot),
-            "a second vote in slot {slot} at {ballot}, not above the first"
+            "slot {slot} is accepted again at ballot {ballot}, which is not above its earlier \
+             accept"
         );
         contract!(
             probe,
-            VotesAboveTruncationPoint,
+            AcceptsAboveTruncationPoint,
             slot >= self.truncated,
-            "a vote in slot {slot}, and all below {} are chosen",
+            "slot {slot} is accepted, but it is below the acceptor's truncation point {}",
             self.truncated
         );
         probe.fact(|| Fact::Voted {
@@ -153,36 +152,36 @@ impl Acceptor {
         self.votes.insert(slot, Cast { ballot, value, lsn });
     }
 
-    /// The vote in a slot.
+    /// The accept in `slot`.
     #[must_use]
     pub fn vote(&self, slot: Slot) -> Option<&Cast> {
         self.votes.get(slot)
     }
 
-    /// The first slot with a vote.
+    /// The lowest slot with an accept.
     #[must_use]
     pub fn first_vote(&self) -> Option<Slot> {
         self.votes.first().map(|(slot, _)| slot)
     }
 
-    /// Behind the last slot with a vote.
+    /// The slot after the highest accept, or slot 0 if there is no accept.
     #[must_use]
     pub fn end(&self) -> Slot {
         self.votes.last().map_or(Slot(0), |(slot, _)| slot.next())
     }
 
-    /// The votes from a slot on, in slot order.
+    /// The accepts from `slot` on, in slot order.
     pub fn votes_from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &Cast)> {
         self.votes.from(slot)
     }
 
-    /// Everything below is chosen and kept by the librarian.
+    /// Drops the accepts below `slot`. Those slots must be committed.
     pub fn forget_below<P: Probe>(&mut self, slot: Slot, probe: &mut P) {
         contract!(
             probe,
             LogTruncationPointMonotonic,
             slot >= self.truncated,
-            "the truncation point falls from {} to {slot}",
+            "the acceptor's truncation point moved back from slot {} to slot {slot}",
             self.truncated
         );
         self.truncated = slot;
@@ -215,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_is_kept() {
+    fn ballots_below_the_promise_are_rejected() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         assert!(acceptor.on_prepare(ballot(2), &mut probe));
         assert!(
@@ -243,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_vote_at_a_ballot_waits_for_its_promise() {
+    fn first_accept_at_a_ballot_waits_for_its_promise() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         assert_eq!(
             acceptor.on_accept(ballot(3), Slot(0), &value("a"), false, &mut probe),
@@ -267,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_candidates_in_one_round_the_higher_node_wins() {
+    fn higher_replica_id_wins_within_a_round() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         let of = |node| Ballot {
             round: 1,
@@ -282,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_replaces_the_one_at_a_lower_ballot() {
+    fn accept_replaces_an_accept_at_a_lower_ballot() {
         let (mut acceptor, mut probe) = (Acceptor::default(), Full::default());
         for (round, text) in [(1, "a"), (3, "b")] {
             let (ballot, value) = (ballot(round), value(text));
@@ -293,33 +292,33 @@ mod tests {
             );
             acceptor.cast(ballot, Slot(0), value, Lsn(round), &mut probe);
         }
-        let told: Vec<_> = acceptor.votes_from(Slot(0)).collect();
+        let reported: Vec<_> = acceptor.votes_from(Slot(0)).collect();
         let last = Cast {
             ballot: ballot(3),
             value: value("b"),
             lsn: Lsn(3),
         };
-        assert_eq!(told, [(Slot(0), &last)]);
+        assert_eq!(reported, [(Slot(0), &last)]);
     }
 
     #[test]
-    fn a_candidate_is_told_of_the_votes_in_open_slots_in_order() {
+    fn uncommitted_accepts_are_reported_in_slot_order() {
         let mut acceptor = Acceptor::recover(ballot(1), Sorted::new());
         for slot in [4, 1, 2].map(Slot) {
             acceptor.cast(ballot(1), slot, value("a"), Lsn(1), &mut Full::default());
         }
-        let told = |acceptor: &Acceptor, from| {
+        let reported = |acceptor: &Acceptor, from| {
             let votes = acceptor.votes_from(from);
             votes.map(|(slot, _)| slot.0).collect::<Vec<_>>()
         };
-        assert_eq!(told(&acceptor, Slot(2)), [2, 4]);
+        assert_eq!(reported(&acceptor, Slot(2)), [2, 4]);
         acceptor.forget_below(Slot(2), &mut Full::default());
-        assert_eq!(told(&acceptor, Slot(0)), [2, 4]);
+        assert_eq!(reported(&acceptor, Slot(0)), [2, 4]);
         assert_eq!(acceptor.promised(), ballot(1), "a promise is for all slots");
     }
 
     #[test]
-    fn who_comes_back_has_promised_the_ballots_of_its_votes() {
+    fn recovered_promise_covers_the_recovered_accepts() {
         let (mut votes, mut probe) = (Sorted::new(), Full::default());
         let cast = Cast {
             ballot: ballot(4),
@@ -332,19 +331,19 @@ mod tests {
         assert_eq!(
             acceptor.on_accept(ballot(4), Slot(0), &value("a"), true, &mut probe),
             Verdict::Again(Lsn(0)),
-            "it is asked again, and votes once"
+            "a retransmitted accept is not logged again"
         );
     }
 
     #[test]
     #[should_panic(expected = "contract VotePrecedesMaxBal")]
-    fn a_vote_above_the_promise_breaks_its_contract() {
+    fn accept_above_the_promise_fails_an_assertion() {
         Acceptor::default().cast(ballot(1), Slot(0), value("a"), Lsn(1), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract VotesAboveTruncationPoint")]
-    fn a_vote_in_a_forgotten_slot_breaks_its_contract() {
+    #[should_panic(expected = "contract AcceptsAboveTruncationPoint")]
+    fn accept_below_the_truncation_point_fails_an_assertion() {
         let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
         acceptor.forget_below(Slot(3), &mut Full::default());
         acceptor.cast(ballot(5), Slot(2), value("a"), Lsn(1), &mut Full::default());
@@ -352,7 +351,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract LogTruncationPointMonotonic")]
-    fn a_truncation_point_that_falls_breaks_its_contract() {
+    fn falling_truncation_point_fails_an_assertion() {
         let mut acceptor = Acceptor::default();
         for slot in [3, 2] {
             acceptor.forget_below(Slot(slot), &mut Full::default());
@@ -360,8 +359,8 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract VotedBallotsIncrease")]
-    fn a_second_vote_at_a_ballot_breaks_its_contract() {
+    #[should_panic(expected = "contract AcceptedBallotsIncrease")]
+    fn second_accept_at_the_same_ballot_fails_an_assertion() {
         let mut acceptor = Acceptor::recover(ballot(5), Sorted::new());
         acceptor.cast(ballot(2), Slot(0), value("a"), Lsn(1), &mut Full::default());
         acceptor.cast(ballot(2), Slot(0), value("b"), Lsn(2), &mut Full::default());

@@ -1,10 +1,12 @@
-//! The elector: who is suspected, who campaigns, and when a leader gives up.
+//! The elector: failure detection, election timeouts and stepping down.
 //!
-//! A follower that hears no leader for a random time first canvasses: it asks whether a campaign
-//! could succeed, and disturbs nobody when it could not (Raft thesis 9.6). A leader that no quorum
-//! answers steps down, so that under partial connectivity another one can win (the quorum-loss,
-//! constrained and chained cases of Omni-Paxos, EuroSys '23). Whoever is best connected wins,
-//! however far it lags: phase 1 brings it up to date.
+//! A follower that hears no leader for a random timeout first runs a pre-vote (a *canvass* in the
+//! API), so that a replica that cannot win does not disrupt the cluster (Raft thesis 9.6). A leader
+//! that no quorum replies to steps down, so that another can win under partial connectivity (the
+//! quorum-loss, constrained and chained cases of Omni-Paxos, EuroSys '23). Any replica that reaches
+//! a quorum can win, however far it lags, because phase 1 brings it up to date.
+
+mod injected;
 
 use std::fmt::{self, Display, Formatter};
 
@@ -17,24 +19,24 @@ use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::time::{Mono, Span};
 
-/// The longest backoff: the election timeout's range, doubled so many times.
+/// The most times that the maximum election timeout is doubled after failed campaigns.
 const BACKOFF_MAX: u32 = 3;
 
-/// What this node strives for.
+/// The election state of a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Stand {
-    /// It follows a leader, or waits for one.
+    /// A follower, with or without a known leader.
     Following,
-    /// It asks whether a campaign could succeed.
+    /// A pre-vote is in progress.
     Canvassing {
-        /// The ballot that it would lead.
+        /// The ballot at which the replica would campaign.
         ballot: Ballot,
-        /// Who would promise, itself included.
+        /// The replicas that have granted the pre-vote, including this replica.
         granted: NodeSet,
     },
-    /// Phase 1 is under way.
+    /// A candidate: phase 1 of this ballot is in progress.
     Campaigning(Ballot),
-    /// It leads.
+    /// The leader of this ballot.
     Leading(Ballot),
 }
 
@@ -42,48 +44,48 @@ impl Display for Stand {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             Self::Following => f.write_str("follows"),
-            Self::Canvassing { ballot, .. } => write!(f, "canvasses for {ballot}"),
+            Self::Canvassing { ballot, .. } => write!(f, "runs a pre-vote for ballot {ballot}"),
             Self::Campaigning(ballot) => write!(f, "campaigns at {ballot}"),
             Self::Leading(ballot) => write!(f, "leads at {ballot}"),
         }
     }
 }
 
-/// What the elector wants done when its time has come.
+/// The action that the replica must take when the election timer expires.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Urge {
-    /// Ask all peers whether they would promise this ballot.
+    /// Start a pre-vote: ask all peers whether they would promise this ballot.
     Canvass(Ballot),
-    /// Give up leading: no quorum answers.
+    /// Step down, because no quorum replies to this leader.
     StepDown,
 }
 
-/// Suspicion and ambition of one node.
+/// The election state and the election timer of a replica.
 #[derive(Clone, Hash, Debug)]
 pub struct Elector {
     me: NodeId,
     timeout: (Span, Span),
     stand: Stand,
-    /// Whom this node follows, and at which ballot.
+    /// The ballot of the current leader, which may be this replica.
     leader: Option<Ballot>,
-    /// When a leader or candidate was last heard; the boot counts as one, so that a node that
-    /// restarts does not disturb.
+    /// When a leader was last heard or a campaign last made progress. Startup counts too, so that a
+    /// restarted replica does not disrupt a working leader.
     heard_at: Mono,
-    /// When this node last answered a leader's heartbeat, or a candidate.
+    /// When this replica last replied to a leader's heartbeat or promised a candidate.
     spoke_at: Mono,
-    /// When patience ends.
+    /// When the election timer expires. A leader checks its quorum at this time.
     wake_at: Mono,
-    /// When each peer last answered this leader.
+    /// When each peer last replied to this leader, indexed by replica.
     answered_at: Vec<Mono>,
-    /// Campaigns in a row that came to nothing.
+    /// The number of campaigns since a leader was last known.
     failures: u32,
-    /// The last ballot that this node campaigned for in this boot.
+    /// The ballot of this replica's last campaign since startup.
     campaigned: Ballot,
     dice: Dice,
 }
 
 impl Elector {
-    /// A node that has just come back, and follows nobody.
+    /// Creates a follower without a leader. `timeout` is the minimum and maximum election timeout.
     #[must_use]
     pub fn new(me: NodeId, nodes: u8, timeout: (Span, Span), now: Mono, mut dice: Dice) -> Self {
         let wake_at = now + dice.between(timeout.0, timeout.1);
@@ -102,26 +104,13 @@ impl Elector {
         }
     }
 
-    /// Whether this node has neither canvassed nor campaigned in this boot, and follows nobody.
-    #[must_use]
-    pub fn is_fresh(&self) -> bool {
-        self.stand == Stand::Following && self.leader.is_none() && self.campaigned == Ballot::ZERO
-    }
-
-    /// Whether a quorum has answered this leader within a follower's least patience, which only a
-    /// mutant takes for a lease.
-    #[must_use]
-    pub fn hears_quorum(&self, now: Mono, quorum: &Quorum) -> bool {
-        quorum.is_reached(self.answering(now, self.timeout.0))
-    }
-
-    /// What this node strives for.
+    /// The election state.
     #[must_use]
     pub const fn stand(&self) -> Stand {
         self.stand
     }
 
-    /// The ballot that this node leads at, if it does.
+    /// The ballot at which this replica leads, if it is the leader.
     #[must_use]
     pub const fn leads(&self) -> Option<Ballot> {
         match self.stand {
@@ -130,34 +119,35 @@ impl Elector {
         }
     }
 
-    /// The leader that this node follows, to hint clients at.
+    /// The current leader, which may be this replica. Clients get it as a hint.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
         self.leads().or(self.leader).map(|ballot| ballot.node)
     }
 
-    /// The ballot that this node follows, or leads.
+    /// The ballot of the current leader, which may be this replica.
     #[must_use]
     pub const fn followed(&self) -> Option<Ballot> {
         self.leader
     }
 
-    /// When this node wants to be woken.
+    /// When the election timer expires.
     #[must_use]
     pub const fn deadline(&self) -> Mono {
         self.wake_at
     }
 
-    /// A leader of this ballot spoke, and the acceptor has promised nothing higher.
+    /// Follows the leader of `ballot` and restarts the election timer. The acceptor must not have
+    /// promised a higher ballot.
     pub fn on_leader<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         if self.leads() == Some(ballot) {
             return;
         }
         contract!(
             probe,
-            FollowsAnother,
+            FollowedLeaderIsAPeer,
             ballot.node != self.me,
-            "follows itself at {ballot}, and leads {}",
+            "the replica starts to follow its own ballot {ballot} while it leads {}",
             OrNothing(self.leads())
         );
         self.leader = Some(ballot);
@@ -167,9 +157,9 @@ impl Elector {
         self.rest(now, probe);
     }
 
-    /// The leader of this ballot leads no more. Whoever follows just that one has no reason left to
-    /// be patient: its timeout counts as run out, but for the random part that keeps followers from
-    /// campaigning at once.
+    /// Handles the resignation of the leader of `ballot`. A follower of that ballot treats the
+    /// minimum election timeout as elapsed. It still waits for the random part, so that the
+    /// followers do not all campaign at once.
     pub fn on_resign(&mut self, ballot: Ballot, now: Mono) {
         if self.stand != Stand::Following || self.leader != Some(ballot) {
             return;
@@ -182,14 +172,14 @@ impl Elector {
             .min(now + self.dice.between(Span(0), Span(high.0 - low.0)));
     }
 
-    /// A ballot was promised to a candidate: give it time.
+    /// Notes that `ballot` was promised to a peer, and restarts the election timer to give it time.
     pub fn on_promise<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         if ballot.node != self.me {
             contract!(
                 probe,
-                LeaderPromisesNobody,
+                LeaderStepsDownBeforePromising,
                 self.leads().is_none(),
-                "promises {ballot} to another and leads {}",
+                "the replica promised ballot {ballot} to a peer while still leading at ballot {}",
                 OrNothing(self.leads())
             );
             self.leader = None;
@@ -199,20 +189,21 @@ impl Elector {
         }
     }
 
-    /// This node tells its leader that it follows.
+    /// Notes that this replica has sent its leader a heartbeat reply.
     pub const fn speak(&mut self, now: Mono) {
         self.spoke_at = now;
     }
 
-    /// Whether it has not done so for half of the least patience. Who does so then, with the next message that
-    /// comes, is missed by no leader whose link carries a message within that patience.
+    /// Whether this replica has not replied to its leader for half of the minimum election timeout.
+    /// Replying to the next message is then early enough for any leader whose link delivers a
+    /// message within that timeout.
     #[must_use]
     pub fn is_silent(&self, now: Mono) -> bool {
         (now - self.spoke_at).0 > self.timeout.0.0 / 2
     }
 
-    /// Whether this node would promise `ballot` to a canvasser: no leader is heard, and nothing as
-    /// high is promised.
+    /// Whether to grant a pre-vote for `ballot`: no leader was heard within the minimum election
+    /// timeout, and `ballot` is above `promised`.
     pub fn grants<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -220,37 +211,39 @@ impl Elector {
         now: Mono,
         probe: &mut P,
     ) -> bool {
-        let content = self.leads().is_some() || now - self.heard_at < self.timeout.0;
-        !(content || self.waits_for_ever(probe)) && ballot > promised
+        let hears_leader = self.leads().is_some() || now - self.heard_at < self.timeout.0;
+        let hears_leader = hears_leader || self.bug_phase1_reply_lost_no_retry(probe);
+        !hears_leader && ballot > promised
     }
 
-    /// A peer would promise. Says when that makes a quorum: the campaign may begin.
+    /// Counts a granted pre-vote. Returns `true` for the grant that completes a quorum.
     pub fn on_grant(&mut self, from: NodeId, ballot: Ballot, quorum: &Quorum) -> bool {
         let Stand::Canvassing {
-            ballot: mine,
+            ballot: current,
             granted,
         } = &mut self.stand
         else {
             return false;
         };
-        let lacked = !quorum.is_reached(*granted);
-        *mine == ballot && granted.insert(from) && lacked && quorum.is_reached(*granted)
+        let lacked_quorum = !quorum.is_reached(*granted);
+        *current == ballot && granted.insert(from) && lacked_quorum && quorum.is_reached(*granted)
     }
 
-    /// The campaign begins.
+    /// Becomes a candidate at `ballot`.
     pub fn campaign<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         contract!(
             probe,
             CampaignsAtItsOwnBallot,
             ballot.node == self.me,
-            "{} campaigns at {ballot}",
+            "{} campaigns at ballot {ballot}, which belongs to another replica",
             self.me
         );
         contract!(
             probe,
             NoBallotIsUsedTwice,
             ballot > self.campaigned,
-            "campaigns at {ballot} after {}",
+            "the replica campaigns at ballot {ballot}, which is not above its earlier campaign at \
+             {}",
             self.campaigned
         );
         self.campaigned = ballot;
@@ -261,7 +254,8 @@ impl Elector {
         self.rest(now, probe);
     }
 
-    /// Phase 1 goes on: it has as long again. One who only lags lets others try.
+    /// Restarts a candidate's election timer because phase 1 made progress. If the candidate `lags`
+    /// and is only catching up, it does not start to refuse the pre-votes of other replicas.
     pub fn on_progress<P: Probe>(&mut self, now: Mono, lags: bool, probe: &mut P) {
         if matches!(self.stand, Stand::Campaigning(_)) {
             if !lags {
@@ -271,16 +265,17 @@ impl Elector {
         }
     }
 
-    /// Phase 1 is complete.
+    /// Becomes the leader of `ballot` after phase 1.
     pub fn lead<P: Probe>(&mut self, ballot: Ballot, now: Mono, probe: &mut P) {
         contract!(
             probe,
             LeadsAfterItsCampaign,
             self.stand == Stand::Campaigning(ballot),
-            "leads at {ballot}, and so far it {}",
+            "the replica becomes leader at ballot {ballot} while it {}, without a campaign at \
+             that ballot",
             self.stand
         );
-        // The first answers take as long as the promises did.
+        // The first replies may take as long as the promises did.
         let took = self.campaigns_for(now).unwrap_or_default();
         let longest = Span(self.timeout.1.0 << BACKOFF_MAX);
         self.stand = Stand::Leading(ballot);
@@ -290,14 +285,14 @@ impl Elector {
         self.wake_at = now + Span(self.timeout.1.0 + took.0).min(longest);
     }
 
-    /// This node neither leads nor campaigns any more.
+    /// Turns a leader or candidate into a follower.
     pub fn step_down<P: Probe>(&mut self, now: Mono, probe: &mut P) {
-        let strove = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
+        let was_active = matches!(self.stand, Stand::Campaigning(_) | Stand::Leading(_));
         contract!(
             probe,
-            StepsDownFromStrifeAlone,
-            strove,
-            "steps down, and so far it {}",
+            OnlyLeaderOrCandidateStepsDown,
+            was_active,
+            "the replica steps down while it {}, although it is neither leader nor candidate",
             self.stand
         );
         self.stand = Stand::Following;
@@ -305,21 +300,22 @@ impl Elector {
         self.rest(now, probe);
     }
 
-    /// A peer answered this leader.
+    /// Notes that a peer has replied to this leader.
     pub fn on_answer(&mut self, from: NodeId, now: Mono) {
         if let Some(at) = self.answered_at.get_mut(usize::from(from.0)) {
             *at = now;
         }
     }
 
-    /// For how long phase 1 has been under way without progress, if it is.
+    /// The time since phase 1 started or last made progress, if this replica is a candidate.
     #[must_use]
     pub fn campaigns_for(&self, now: Mono) -> Option<Span> {
         matches!(self.stand, Stand::Campaigning(_)).then(|| now - self.heard_at)
     }
 
-    /// The time has come. `next` is the lowest ballot of this node above everything that it has
-    /// seen. Who `waits` for promises goes on with that.
+    /// Runs the election timer if it has expired. `next` is a ballot of this replica above all
+    /// ballots seen. If the replica still `waits` for promises, the timer restarts without a new
+    /// pre-vote.
     pub fn on_deadline<P: Probe>(
         &mut self,
         now: Mono,
@@ -334,20 +330,19 @@ impl Elector {
         if self.leads().is_some() {
             self.wake_at = now + self.timeout.0;
             let alone = !quorum.is_reached(self.answering(now, self.timeout.1));
-            return probe
-                .flip(Bug::NoQuorumCheckPartialPartition, alone, false)
-                .then_some(Urge::StepDown);
+            let alone = probe.flip(Bug::NoQuorumCheckPartialPartition, alone, false);
+            return alone.then_some(Urge::StepDown);
         }
-        if waits || self.waits_for_ever(probe) {
+        if waits || self.bug_phase1_reply_lost_no_retry(probe) {
             self.rest(now, probe);
             return None;
         }
         let granted = NodeSet::from_iter([self.me]);
         contract!(
             probe,
-            CanvassesAboveItsLeader,
+            PreVoteBallotIsAboveLeader,
             self.leader < Some(next),
-            "canvasses for {next} after following {}",
+            "the pre-vote ballot {next} is not above the last leader's ballot {}",
             OrNothing(self.leader)
         );
         self.leader = None;
@@ -359,34 +354,28 @@ impl Elector {
         Some(Urge::Canvass(next))
     }
 
-    /// Who answered this leader within that time, itself included.
+    /// The replicas that replied to this leader within the last `within`, and the leader itself.
     fn answering(&self, now: Mono, within: Span) -> NodeSet {
         let answers = self.answered_at.iter().zip((0..).map(NodeId));
         let fresh = answers.filter(|(at, node)| *node == self.me || now - **at < within);
         fresh.map(|(_, node)| node).collect()
     }
 
-    /// Whether this node campaigns and gives itself no end, which only a mutant does.
-    fn waits_for_ever<P: Probe>(&self, probe: &mut P) -> bool {
-        matches!(self.stand, Stand::Campaigning(_))
-            && probe.flip(Bug::Phase1ReplyLostNoRetry, false, true)
-    }
-
-    /// Somebody leads: what failed before says nothing about the next campaign.
+    /// Resets the election backoff, because a leader exists.
     fn calm_down<P: Probe>(&mut self, probe: &mut P) {
-        if probe.flip(Bug::BackoffNeverResets, true, self.failures == 0) {
+        if !self.bug_backoff_never_resets(probe) {
             self.failures = 0;
         }
     }
 
-    /// Draws the next moment of impatience.
+    /// Restarts the election timer with a random timeout.
     fn rest<P: Probe>(&mut self, now: Mono, probe: &mut P) {
         let (low, high) = self.timeout;
-        let capped = probe.flip(Bug::BackoffNeverResets, true, self.failures <= BACKOFF_MAX);
-        let high = Span(high.0 << self.failures.min(if capped { BACKOFF_MAX } else { 16 }));
-        let patience = self.dice.between(low, high);
-        let fixed = probe.flip(Bug::DuelingFixedTimeout, false, patience > low);
-        self.wake_at = now + if fixed { low } else { patience };
+        let doublings = self.failures.min(BACKOFF_MAX);
+        let doublings = self.bug_backoff_is_uncapped(doublings, probe);
+        let timeout = self.dice.between(low, Span(high.0 << doublings));
+        let timeout = self.bug_dueling_fixed_timeout(timeout, probe);
+        self.wake_at = now + timeout;
     }
 }
 
@@ -414,27 +403,27 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_is_content_until_its_leader_is_silent() {
+    fn follower_grants_a_pre_vote_only_after_its_leader_is_silent() {
         let mut elector = elector();
         elector.on_leader(ballot(1, 1), Mono(500), &mut ());
         assert!(!elector.grants(ballot(2, 2), ballot(1, 1), Mono(599), &mut ()));
         assert!(elector.grants(ballot(2, 2), ballot(1, 1), Mono(600), &mut ()));
         assert!(
             !elector.grants(ballot(1, 1), ballot(1, 1), Mono(600), &mut ()),
-            "what is promised already is no better"
+            "the ballot must be above the promise"
         );
     }
 
     #[test]
-    fn only_the_leader_that_is_followed_can_resign() {
+    fn only_the_current_leaders_resignation_counts() {
         let mut elector = elector();
         elector.on_leader(ballot(2, 1), Mono(500), &mut ());
-        let patience = elector.deadline();
+        let deadline = elector.deadline();
         elector.on_resign(ballot(1, 1), Mono(510));
         elector.on_resign(ballot(3, 1), Mono(510));
         assert_eq!(
             (elector.leader(), elector.deadline()),
-            (Some(NodeId(1)), patience)
+            (Some(NodeId(1)), deadline)
         );
         elector.on_resign(ballot(2, 1), Mono(510));
         assert_eq!(elector.leader(), None);
@@ -442,7 +431,7 @@ mod tests {
         assert!(elector.grants(ballot(3, 2), ballot(2, 1), Mono(510), &mut ()));
         let soon = elector.deadline();
         elector.on_resign(ballot(2, 1), Mono(520));
-        assert_eq!(elector.deadline(), soon, "a copy does nothing");
+        assert_eq!(elector.deadline(), soon, "a duplicate has no effect");
     }
 
     #[test]
@@ -455,7 +444,7 @@ mod tests {
         );
         assert!(
             !elector.on_grant(NodeId(0), next, &three()),
-            "its own grant is counted already"
+            "the replica's own grant is already counted"
         );
         assert!(!elector.on_grant(NodeId(1), ballot(7, 0), &three()));
         assert!(elector.on_grant(NodeId(1), next, &three()));
@@ -481,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_waits_for_its_first_answers_as_long_as_for_promises() {
+    fn new_leader_waits_longer_for_replies_after_a_slow_phase_1() {
         let mut elector = elector();
         elector.campaign(ballot(1, 0), Mono(1000), &mut ());
         elector.lead(ballot(1, 0), Mono(1500), &mut ());
@@ -493,30 +482,30 @@ mod tests {
     }
 
     #[test]
-    fn a_candidate_that_promises_another_gives_way_and_waits() {
+    fn candidate_that_promises_a_peer_becomes_a_follower() {
         let mut elector = elector();
         elector.campaign(ballot(1, 0), Mono(0), &mut Full::default());
         elector.on_promise(ballot(1, 1), Mono(500), &mut Full::default());
         assert_eq!(elector.stand(), Stand::Following);
-        assert_eq!(elector.leader(), None, "nobody leads yet");
+        assert_eq!(elector.leader(), None, "no leader is elected yet");
         assert!(elector.deadline() >= Mono(500) + LOW);
     }
 
     #[test]
-    fn a_campaign_that_makes_progress_is_not_given_up() {
+    fn progress_restarts_a_candidates_election_timer() {
         let mut elector = elector();
         elector.campaign(ballot(1, 0), Mono(1000), &mut ());
         let first = elector.deadline();
         elector.on_progress(first, false, &mut ());
         assert!(elector.deadline() >= first + LOW);
         elector.on_leader(ballot(2, 1), Mono(1000), &mut ());
-        let calm = elector.deadline();
+        let as_follower = elector.deadline();
         elector.on_progress(Mono(5000), false, &mut ());
-        assert_eq!(elector.deadline(), calm);
+        assert_eq!(elector.deadline(), as_follower);
     }
 
     #[test]
-    fn failed_campaigns_wait_longer_and_a_leader_ends_that() {
+    fn failed_campaigns_back_off_until_a_leader_is_known() {
         let mut elector = elector();
         let longest = |elector: &mut Elector| {
             (0..100)
@@ -538,14 +527,14 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "contract FollowsAnother")]
-    fn following_oneself_breaks_a_contract() {
+    #[should_panic(expected = "contract FollowedLeaderIsAPeer")]
+    fn following_ones_own_ballot_fails_an_assertion() {
         elector().on_leader(ballot(1, 0), Mono(0), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract LeaderPromisesNobody")]
-    fn a_leader_that_promises_another_breaks_a_contract() {
+    #[should_panic(expected = "contract LeaderStepsDownBeforePromising")]
+    fn promising_a_peer_while_leading_fails_an_assertion() {
         let mut elector = elector();
         elector.lead(ballot(1, 0), Mono(0), &mut ());
         elector.on_promise(ballot(2, 1), Mono(0), &mut Full::default());
@@ -553,13 +542,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract CampaignsAtItsOwnBallot")]
-    fn a_campaign_for_another_breaks_a_contract() {
+    fn campaign_at_a_peers_ballot_fails_an_assertion() {
         elector().campaign(ballot(1, 1), Mono(0), &mut Full::default());
     }
 
     #[test]
     #[should_panic(expected = "contract NoBallotIsUsedTwice")]
-    fn a_ballot_used_twice_breaks_its_contract() {
+    fn reusing_a_ballot_fails_an_assertion() {
         let mut elector = elector();
         for _ in 0..2 {
             elector.campaign(ballot(1, 0), Mono(0), &mut Full::default());
@@ -568,19 +557,19 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract LeadsAfterItsCampaign")]
-    fn a_leader_that_did_not_campaign_breaks_a_contract() {
+    fn leading_without_a_campaign_fails_an_assertion() {
         elector().lead(ballot(1, 0), Mono(0), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract StepsDownFromStrifeAlone")]
-    fn a_follower_that_steps_down_breaks_a_contract() {
+    #[should_panic(expected = "contract OnlyLeaderOrCandidateStepsDown")]
+    fn stepping_down_as_a_follower_fails_an_assertion() {
         elector().step_down(Mono(0), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract CanvassesAboveItsLeader")]
-    fn a_canvass_below_the_leader_breaks_a_contract() {
+    #[should_panic(expected = "contract PreVoteBallotIsAboveLeader")]
+    fn pre_vote_below_the_leaders_ballot_fails_an_assertion() {
         let mut elector = elector();
         elector.on_leader(ballot(5, 1), Mono(0), &mut Full::default());
         elector.on_deadline(

@@ -1,15 +1,22 @@
-//! The executor: applies the chosen prefix to the state machine, and keeps the sessions that make
-//! it exactly once.
+//! The executor: applies chosen commands to the state machine, and keeps the client sessions that
+//! make execution exactly-once.
 //!
-//! Sessions are replicated state: which requests were executed, their replies, and who is evicted,
-//! follow from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
+//! Sessions are replicated state. The executed requests, their replies and the evictions all follow
+//! from the log alone (RIFL, SOSP '15; Raft thesis 6.3).
+
+mod idle;
+mod injected;
+mod kept;
+pub mod saved;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use synod_port::files::Bytes;
 
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::command::Command;
 use crate::contract;
 use crate::fact::Fact;
@@ -19,42 +26,55 @@ use crate::message::Outcome;
 use crate::probe::Probe;
 use crate::sorted::Sorted;
 use crate::state_machine::StateMachine;
-use crate::time::{Mono, Span};
+use crate::time::Mono;
 use idle::Idle;
+use injected::{
+    ExecutorBugState, bug_dedup_in_leader_memory, bug_no_dedup_at_apply,
+    bug_unknown_session_is_gone,
+};
 use kept::{Kept, Last};
 
-/// Requests of a session that may be unacknowledged at once; beyond it the session breaks its
-/// contract and is told that it is gone.
+/// The most unacknowledged replies that a session caches. A further request is not executed, and
+/// gets `SessionGone`.
 const PIPELINE_MAX: usize = 256;
-/// So are these bytes of their results, and one result more.
+/// The same limit in bytes of cached results. The last result may exceed it.
 const RESULTS_MAX: usize = 1 << 24;
-/// How long a session may be idle under the mutant that looks at the replica's clock.
-const LOCAL_EXPIRY: Span = Span::from_millis(1500);
 
-/// The sum of digests when one of them is another than before.
+/// Replaces the digest `before` with `after` in a sum of digests.
 const fn exchange(sum: &mut u64, before: u64, after: u64) {
     *sum = sum.wrapping_sub(before).wrapping_add(after);
 }
 
-/// A request for a session: where it came in, and the client's nonce.
+/// Identifies a registration: the replica and connection that received it, and the client's nonce.
 type Asked = (Origin, u64);
+
+/// The fields of a [`Command::Apply`].
+#[derive(Clone, Copy)]
+struct SessionRequest<'a> {
+    session: SessionId,
+    sequence: Sequence,
+    answered_below: Sequence,
+    operation: &'a [u8],
+}
 
 /// One client's session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Session {
-    /// Who asked for it, until it is used.
+    /// The registration that opened the session, until the session's first command.
     asked: Option<Asked>,
-    /// The slot of the last command: the one idle longest is evicted first.
+    /// The slot of the latest command. The session with the lowest is evicted first.
     active: Slot,
-    /// Replies below are acknowledged and forgotten.
+    /// The client has acknowledged the replies below this sequence number, so they have been
+    /// dropped.
     answered_below: Sequence,
-    /// Replies that the client may ask for again. There are few, mostly one.
+    /// The cached replies, which the client may ask for again. Usually there is only a single
+    /// reply.
     replies: Sorted<Sequence, Answer>,
-    /// The bytes of their results.
+    /// The total bytes of the cached results.
     bytes: usize,
 }
 
-/// How a request was answered.
+/// A cached reply.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Answer {
     place: Place,
@@ -69,7 +89,7 @@ impl Answer {
         }
     }
 
-    /// The last command was executed before, with this answer.
+    /// Makes this reply the outcome of the current command, which is a duplicate.
     fn repeat(&self, last: &mut Last) -> Ending {
         last.result.clone_from(&self.result);
         Ending::Done(self.place)
@@ -77,26 +97,19 @@ impl Answer {
 }
 
 impl Session {
-    /// The place and the result of a request that was executed, while they are kept.
+    /// The cached reply of request `sequence`.
     fn reply<P: Probe>(&self, sequence: Sequence, probe: &mut P) -> Option<&Answer> {
         let own = self.replies.get(sequence)?;
-        let newest = self.replies.last().map_or(own, |(_, newest)| newest);
-        Some(
-            if probe.flip(Bug::CachedReplyOfWrongSeq, false, newest.place != own.place) {
-                newest
-            } else {
-                own
-            },
-        )
+        Some(self.bug_cached_reply_of_wrong_seq(own, probe))
     }
 
-    /// Whether this is what the request gave when it was executed.
+    /// Whether the cached reply of request `sequence` has this place and result.
     fn gave(&self, sequence: Sequence, place: Place, result: &Kept) -> bool {
         let kept = self.replies.get(sequence);
         kept.is_some_and(|own| own.place == place && own.result == *result)
     }
 
-    /// Keeps a reply; gives back the one that it replaces.
+    /// Caches a reply, and returns the reply that it replaces.
     fn keep(&mut self, sequence: Sequence, answer: Answer) -> Option<Answer> {
         self.bytes += answer.result.len();
         let old = self.replies.insert(sequence, answer);
@@ -104,19 +117,19 @@ impl Session {
         old
     }
 
-    /// The client has had all replies below.
+    /// Drops the replies below `sequence`, which the client has acknowledged.
     fn forget_below(&mut self, sequence: Sequence) {
         while self
             .replies
             .first()
             .is_some_and(|(first, _)| first < sequence)
         {
-            let gone = self.replies.pop_first();
-            self.bytes -= gone.map_or(0, |(_, gone)| gone.result.len());
+            let removed = self.replies.pop_first();
+            self.bytes -= removed.map_or(0, |(_, removed)| removed.result.len());
         }
     }
 
-    /// The bytes of all results that are kept, counted anew.
+    /// Recomputes the total bytes of the cached results.
     fn weighs(&self) -> usize {
         let kept = self.replies.iter().map(|(_, answer)| answer.result.len());
         kept.sum()
@@ -130,42 +143,39 @@ impl Session {
     }
 }
 
-/// How a command ended, but for its result: most replicas have nobody to tell it.
+/// The outcome of a command without its result bytes, which only the replica that replies needs.
+/// [`Executor::outcome`] adds them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// This session is open.
+    /// The registration opened this session, or had already opened it.
     Registered(SessionId),
-    /// It was executed at this place, now or before.
+    /// The request was executed at this place, now or earlier.
     Done(Place),
-    /// Its session is closed, has forgotten it, or has no room for it.
+    /// The request was not executed now: its session is closed or full, or its reply was
+    /// acknowledged.
     Gone,
 }
 
-/// The state machine and the sessions, as of a prefix of the log.
+/// The state machine and the client sessions, as of the applied index.
 #[derive(Clone, Hash, Debug)]
 pub struct Executor<M> {
     machine: M,
     sessions: Table<SessionId, Session>,
     idle: Idle,
-    /// Those that were never used: whoever asks again gets the same.
+    /// The sessions without a command yet, by registration. A repeated registration gets the same
+    /// session.
     unused: BTreeMap<Asked, SessionId>,
     sessions_max: usize,
-    /// The sum of the sessions' digests.
+    /// The wrapping sum of the sessions' digests.
     sum: u64,
     applied_below: Slot,
     scratch: Vec<u8>,
     last: Last,
-    /// Differs from replica to replica; only a mutant looks at it.
-    salt: u64,
-    /// When the slot that is applied was entered; only a mutant looks at it.
-    now: Mono,
-    /// When each session was last active here, for the mutant that lets them expire; empty
-    /// otherwise.
-    touched: BTreeMap<SessionId, Mono>,
+    injected: ExecutorBugState,
 }
 
 impl<M: StateMachine> Executor<M> {
-    /// An executor of an empty log.
+    /// Creates an executor for an empty log. `salt` matters only to injected bugs.
     #[must_use]
     pub fn new(machine: M, sessions_max: usize, salt: u64) -> Self {
         Self {
@@ -178,51 +188,37 @@ impl<M: StateMachine> Executor<M> {
             applied_below: Slot(0),
             scratch: Vec::new(),
             last: Last::default(),
-            salt,
-            now: Mono(0),
-            touched: BTreeMap::new(),
+            injected: ExecutorBugState::new(salt),
         }
     }
 
-    /// The first slot that is not applied.
+    /// The applied index: the first slot that is not applied.
     #[must_use]
     pub const fn applied_below(&self) -> Slot {
         self.applied_below
     }
 
-    /// Begins to apply a slot.
+    /// Starts to apply `slot`, which must be the applied index.
     pub fn enter<P: Probe>(&mut self, slot: Slot, now: Mono, probe: &mut P) {
         contract!(
             probe,
             AppliedPrefixIsContiguous,
             slot == self.applied_below,
-            "slot {slot} is applied after {}",
+            "slot {slot} is applied out of order: the applied index is {}",
             self.applied_below
         );
         self.applied_below = slot.next();
-        self.now = now;
+        self.injected.bug_note_time(now);
     }
 
-    /// What differs from replica to replica.
-    #[must_use]
-    pub const fn salt(&self) -> u64 {
-        self.salt
-    }
-
-    /// Whether this replica is one of those that a mutant gives an order of their own.
-    #[must_use]
-    pub const fn is_salted(&self) -> bool {
-        self.salt % 2 == 1
-    }
-
-    /// Applies one command of the slot that was entered last, and says how it ended.
+    /// Applies a command of the slot that was last passed to [`enter`](Self::enter).
     pub fn apply<P: Probe>(&mut self, place: Place, command: Command<'_>, probe: &mut P) -> Ending {
         let entered = self.applied_below;
         contract!(
             probe,
-            AppliesTheEnteredSlot,
+            CommandBelongsToCurrentSlot,
             place.slot.next() == entered,
-            "a command of slot {}, and the next is {entered}",
+            "a command of slot {} is executed, but the current slot is the one before {entered}",
             place.slot
         );
         match command {
@@ -234,11 +230,20 @@ impl<M: StateMachine> Executor<M> {
                 sequence,
                 answered_below,
                 operation,
-            } => self.apply_numbered(place, session, sequence, answered_below, operation, probe),
+            } => {
+                let request = SessionRequest {
+                    session,
+                    sequence,
+                    answered_below,
+                    operation,
+                };
+                self.bug_session_expiry_by_local_clock(session, probe);
+                self.apply_numbered(place, request, probe)
+            }
         }
     }
 
-    /// What a client is told of the command that was applied last, which ended so.
+    /// Builds the client's reply to the command that was just applied with the outcome `ended`.
     #[must_use]
     pub fn outcome(&mut self, ended: Ending) -> Outcome {
         match ended {
@@ -251,8 +256,9 @@ impl<M: StateMachine> Executor<M> {
         }
     }
 
-    /// The reply to a request that was executed already, or that never can be any more. `led_from`
-    /// is the first slot of the present leadership.
+    /// Returns the reply to a request that was already executed or acknowledged, or `None` if the
+    /// request has to be proposed. `led_from`, the leader's first new slot, matters only to an
+    /// injected bug.
     pub fn answered<P: Probe>(
         &self,
         session: SessionId,
@@ -261,8 +267,7 @@ impl<M: StateMachine> Executor<M> {
         probe: &mut P,
     ) -> Option<Outcome> {
         let Some(known) = self.sessions.get(&session) else {
-            let is_gone = probe.flip(Bug::UnknownSessionIsGone, false, true);
-            return is_gone.then_some(Outcome::SessionGone);
+            return bug_unknown_session_is_gone(None, probe);
         };
         if sequence < known.answered_below {
             return Some(Outcome::SessionGone);
@@ -273,29 +278,31 @@ impl<M: StateMachine> Executor<M> {
             probe,
             ReplyInReplyCacheIsAllowed,
             slot < below,
-            "a reply of slot {slot}, and the next to apply is {below}"
+            "a cached reply is from slot {slot}, which is not below the applied index {below}"
         );
         contract!(
             probe,
-            RepliesAreOfTheirRequest,
+            CachedReplyMatchesRequest,
             known.gave(sequence, answer.place, &answer.result),
-            "request {} of session {} is answered with what another gave in slot {slot}",
+            "request {} of session {} is answered with the cached reply of another request, from \
+             slot {slot}",
             sequence.0,
             session.0
         );
-        let elsewhere = probe.flip(Bug::DedupInLeaderMemory, false, slot < led_from);
-        (!elsewhere).then(|| answer.outcome())
+        return_if!(bug_dedup_in_leader_memory(slot, led_from, probe), None);
+        Some(answer.outcome())
     }
 
-    /// Whether the session is open, as of the applied prefix.
+    /// Whether `session` is open as of the applied index.
     #[must_use]
     pub fn knows(&self, session: SessionId) -> bool {
         self.sessions.contains_key(&session)
     }
 
-    /// If a registration, with so many `ahead` of it, would close a session that nobody has used yet: the
-    /// slot in which that was opened, or the next one if it is still to be opened. Sessions that are `busy`
-    /// have a command under way, and are not idle once it is applied.
+    /// Predicts whether the registration `asked` would evict an unused session, if `ahead` other
+    /// registrations are applied first. Returns the slot in which that session was opened, or the
+    /// applied index if it is yet to be opened. The `busy` sessions have a command pending, so they
+    /// will not be idle by then.
     #[must_use]
     pub fn closes_unused(
         &mut self,
@@ -311,35 +318,36 @@ impl<M: StateMachine> Executor<M> {
         let (sessions, busy) = (&self.sessions, busy());
         let idle = self.idle.order(|id| active(sessions, id));
         let Some(closed) = idle.filter(|id| !busy.contains(id)).nth(before) else {
-            // Those that are still to be opened may be idle for longer than the busy ones by then.
+            // Only busy sessions are left, so a session that is yet to be opened may be evicted
+            // first.
             return (ahead > 0).then_some(self.applied_below);
         };
         let closed = sessions.get(&closed)?;
         closed.asked.map(|_| closed.active)
     }
 
-    /// Answers a read-only operation from the applied prefix.
+    /// Runs a read-only operation on the applied state.
     pub fn read(&mut self, operation: &[u8]) -> Bytes {
         self.scratch.clear();
         self.machine.read(operation, &mut self.scratch);
         Arc::from(self.scratch.as_slice())
     }
 
-    /// A digest of the replicated state: the machine's, and the sessions'.
+    /// A digest of the replicated state: the state machine and the sessions.
     #[must_use]
     pub fn digest(&self) -> u64 {
         self.machine.digest() ^ self.sum
     }
 
-    /// Opens a session, unless one waits for this client already: a reply that was lost costs nobody
-    /// else a session.
+    /// Opens a session, unless the same registration already has an unused session. A retry after a
+    /// lost reply therefore evicts no other session.
     fn register<P: Probe>(&mut self, asked: Asked, place: Place, probe: &mut P) -> SessionId {
         if let Some(waiting) = self.unused.get(&asked) {
             contract!(
                 probe,
-                OpenSessionsAreGivenOut,
+                RegistrationReturnsOpenSession,
                 self.sessions.contains_key(waiting),
-                "session {} is closed, and waits for the client that asked for it",
+                "a repeated registration returns session {}, which is closed",
                 waiting.0
             );
             return *waiting;
@@ -350,29 +358,20 @@ impl<M: StateMachine> Executor<M> {
         id
     }
 
-    /// Opens a session, in the place of the one that is idle longest if there are too many.
+    /// Opens a session. At the limit, first evicts the least recently used session.
     fn open<P: Probe>(&mut self, id: SessionId, asked: Option<Asked>, place: Place, probe: &mut P) {
         if self.sessions.len() >= self.sessions_max {
-            let idle = self.idle.longest(|id| active(&self.sessions, id));
-            let oldest = || self.sessions.keys().min().copied();
-            let differs = || idle != oldest();
-            let by_age = probe.flip_with(Bug::OldestSessionEvicted, false, differs);
-            let idle = if by_age { oldest() } else { idle };
-            let salt = self.salt;
-            let local = || {
-                let ids = self.sessions.keys().copied();
-                ids.min_by_key(|id| (id.0 ^ salt).wrapping_mul(0x9e37_79b9_7f4a_7c15))
-            };
-            let differs = || idle != local();
-            let by_salt = probe.flip_with(Bug::EvictionOrderNondeterministic, false, differs);
-            if let Some(victim) = if by_salt { local() } else { idle } {
-                // Of those that are idle for equally long each replica has to choose the same.
+            let victim = self.idle.longest(|id| active(&self.sessions, id));
+            let victim = self.bug_oldest_session_evicted(victim, probe);
+            let victim = self.bug_eviction_order_nondeterministic(victim, probe);
+            if let Some(victim) = victim {
+                // Ties are broken by id, so that every replica evicts the same session.
                 let rank = |id| (self.sessions.get(id).map(|session| session.active), *id);
                 contract!(
                     probe,
-                    TheIdlestSessionGoes,
+                    LeastRecentSessionIsEvicted,
                     self.sessions.keys().all(|id| rank(id) >= rank(&victim)),
-                    "session {} goes, and another one comes first",
+                    "session {} is evicted, but it is not the least recently used session",
                     victim.0
                 );
                 self.close(victim);
@@ -380,9 +379,9 @@ impl<M: StateMachine> Executor<M> {
         }
         contract!(
             probe,
-            SessionsAreAskedFor,
+            SessionsNeedRegistration,
             asked.is_some(),
-            "session {} is opened, and nobody registered",
+            "session {} is opened without a registration command",
             id.0
         );
         let fresh = Session {
@@ -400,7 +399,7 @@ impl<M: StateMachine> Executor<M> {
             probe,
             SessionsAreBounded,
             open <= most,
-            "{open} sessions are open, of {most} at most"
+            "{open} sessions are open, above the limit of {most}"
         );
         contract!(
             probe,
@@ -417,40 +416,28 @@ impl<M: StateMachine> Executor<M> {
         self.idle.touch(slot, id, sessions.len(), active);
     }
 
-    /// Closes a session that was idle for long by this replica's clock, which only a mutant does.
-    fn expire(&mut self, session: SessionId) {
-        let last = self.touched.insert(session, self.now).unwrap_or(self.now);
-        if self.now - last > LOCAL_EXPIRY {
-            self.close(session);
-        }
-    }
-
     fn close(&mut self, session: SessionId) {
-        if let Some(gone) = self.sessions.remove(&session) {
-            self.sum = self.sum.wrapping_sub(gone.digest(session));
-            gone.asked.and_then(|asked| self.unused.remove(&asked));
+        if let Some(removed) = self.sessions.remove(&session) {
+            self.sum = self.sum.wrapping_sub(removed.digest(session));
+            removed.asked.and_then(|asked| self.unused.remove(&asked));
         }
     }
 
+    /// Executes a request in its session, unless it is a duplicate or the session cannot take it.
     fn apply_numbered<P: Probe>(
         &mut self,
         place: Place,
-        session: SessionId,
-        sequence: Sequence,
-        answered_below: Sequence,
-        operation: &[u8],
+        request: SessionRequest<'_>,
         probe: &mut P,
     ) -> Ending {
-        if probe.flip(Bug::SessionExpiryByLocalClock, false, true) {
-            self.expire(session);
-        }
-        let open = match self.sessions.get_mut(&session) {
-            Some(open) => open,
-            None if probe.flip(Bug::EvictedSessionReopened, false, true) => {
-                self.open(session, None, place, probe);
-                self.sessions.get_mut(&session).expect("it was just opened")
-            }
-            None => return Ending::Gone,
+        let SessionRequest {
+            session,
+            sequence,
+            answered_below,
+            operation,
+        } = request;
+        let Some(open) = self.sessions.get_mut(&session) else {
+            return self.bug_evicted_session_reopened(place, request, Ending::Gone, probe);
         };
         let before = open.digest(session);
         if let Some(asked) = open.asked.take() {
@@ -458,21 +445,11 @@ impl<M: StateMachine> Executor<M> {
         }
         let last = std::mem::replace(&mut open.active, place.slot);
         let ended = 'answered: {
-            let (again, highest) = (open.reply(sequence, probe), open.replies.last());
-            if let Some((highest, answer)) = highest
-                && probe.flip(
-                    Bug::SeqSkipCountsAsDup,
-                    false,
-                    again.is_none() && sequence < highest,
-                )
-            {
-                break 'answered answer.repeat(&mut self.last);
-            }
-            if let Some(again) = again
-                && !probe.flip(Bug::DedupAtProposeOnly, false, true)
-                && !probe.flip(Bug::DedupInLeaderMemory, false, true)
-            {
-                break 'answered again.repeat(&mut self.last);
+            let cached = open.reply(sequence, probe);
+            let cached = open.bug_seq_skip_counts_as_dup(sequence, cached, probe);
+            let cached = bug_no_dedup_at_apply(cached, probe);
+            if let Some(cached) = cached {
+                break 'answered cached.repeat(&mut self.last);
             }
             let forgotten = sequence < open.answered_below;
             if probe.flip(Bug::ForgottenRequestRunsAgain, forgotten, false) {
@@ -480,12 +457,10 @@ impl<M: StateMachine> Executor<M> {
             }
             if answered_below > open.answered_below {
                 open.answered_below = answered_below;
-                let open_still = || open.replies.get(answered_below).is_some();
-                let one_more = probe.flip_with(Bug::ReplyForgottenOneTooEarly, false, open_still);
-                let kept_from = Sequence(answered_below.0 + u64::from(one_more));
+                let kept_from = open.bug_reply_forgotten_one_too_early(answered_below, probe);
                 open.forget_below(kept_from);
             }
-            // Only now is it known how many replies are still waited for.
+            // Check the limits only now, after the acknowledged replies have been dropped.
             if open.replies.len() >= PIPELINE_MAX || open.bytes >= RESULTS_MAX {
                 break 'answered Ending::Gone;
             }
@@ -511,9 +486,10 @@ impl<M: StateMachine> Executor<M> {
         if let Ending::Done(place) = ended {
             contract!(
                 probe,
-                RepliesAreOfTheirRequest,
+                AppliedReplyMatchesRequest,
                 open.gave(sequence, place, &self.last.result),
-                "request {} of session {} ends as another did in slot {}",
+                "applying request {} of session {} returned the result of another request, from \
+                 slot {}",
                 sequence.0,
                 session.0,
                 place.slot
@@ -521,11 +497,12 @@ impl<M: StateMachine> Executor<M> {
         }
         contract!(
             probe,
-            SessionsWeighWhatTheyKeep,
+            SessionByteCountIsExact,
             open.weighs() == open.bytes,
-            "session {} counts {} bytes of results, and keeps others",
+            "session {} counts {} bytes of cached results, but holds {}",
             session.0,
-            open.bytes
+            open.bytes,
+            open.weighs()
         );
         exchange(&mut self.sum, before, open.digest(session));
         if last < place.slot {
@@ -535,13 +512,7 @@ impl<M: StateMachine> Executor<M> {
     }
 }
 
-/// The slot of the last command of a session, if it is open.
+/// The slot of the session's latest command, if the session is open.
 fn active(sessions: &Table<SessionId, Session>, id: SessionId) -> Option<Slot> {
     sessions.get(&id).map(|session| session.active)
 }
-
-mod idle;
-mod kept;
-pub mod saved;
-#[cfg(test)]
-mod tests;

@@ -1,7 +1,8 @@
-//! The learner: who voted for what at the leader's ballot, and which slots are chosen.
+//! The learner: counts acknowledgements at the leader's ballot and tracks the chosen slots.
 //!
-//! Slots are chosen in any order; they are released in slot order, because what is applied is a
-//! prefix.
+//! Slots can be chosen in any order, but are released for execution in slot order.
+
+mod injected;
 
 use crate::bugs::Bug;
 use crate::command::Value;
@@ -11,29 +12,29 @@ use crate::ids::{Ballot, NodeId, NodeSet, Slot};
 use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::sorted::Sorted;
+use injected::TallyBugState;
 
-/// Who voted in one slot at the leader's ballot.
+/// The replicas that have acknowledged a slot at the leader's ballot.
 #[derive(Clone, Copy, Hash, Debug, Default)]
 struct Tally {
     voters: NodeSet,
-    /// How many count: voters, but for the mutant that counts messages.
-    count: usize,
+    injected: TallyBugState,
 }
 
-/// Tallies of undecided slots, and the chosen ones that wait for those before them.
+/// The acknowledgements of undecided slots, and the chosen values that are not released yet.
 #[derive(Clone, Hash, Debug)]
 pub struct Learner {
-    /// The ballot that is tallied.
+    /// The ballot whose acknowledgements are counted.
     ballot: Ballot,
     tallies: Sorted<Slot, Tally>,
-    /// Chosen, but a slot before is not.
+    /// The chosen values that are not released yet, usually because an earlier slot is undecided.
     ahead: Sorted<Slot, Value>,
-    /// Every slot below is chosen and released.
+    /// The commit index: every earlier slot is chosen and released.
     chosen_below: Slot,
 }
 
 impl Learner {
-    /// A learner that knows all slots below to be chosen.
+    /// Creates a learner with the commit index `chosen_below`.
     #[must_use]
     pub const fn new(chosen_below: Slot) -> Self {
         Self {
@@ -44,25 +45,25 @@ impl Learner {
         }
     }
 
-    /// The first slot that is not known to be chosen together with all before it.
+    /// The commit index: every earlier slot is chosen and released.
     #[must_use]
     pub const fn chosen_below(&self) -> Slot {
         self.chosen_below
     }
 
-    /// Every slot below is chosen and released, as the files say.
+    /// Raises the commit index to a value that was recovered from disk.
     pub fn resume<P: Probe>(&mut self, chosen_below: Slot, probe: &mut P) {
         contract!(
             probe,
             ChosenPrefixMonotonic,
             chosen_below >= self.chosen_below,
-            "{} slots are chosen, and now {chosen_below}",
+            "the commit index moved back from {} to {chosen_below}",
             self.chosen_below
         );
         self.chosen_below = chosen_below;
     }
 
-    /// Every slot below is in a snapshot.
+    /// Raises the commit index to `below`, the end of an installed snapshot.
     pub fn skip_to<P: Probe>(&mut self, below: Slot, probe: &mut P) {
         self.tallies.remove_below(below);
         let stale = self.ahead.first().is_some_and(|(slot, _)| slot < below);
@@ -72,13 +73,13 @@ impl Learner {
         self.resume(below, probe);
     }
 
-    /// Whether a slot is known to be chosen.
+    /// Whether `slot` is known to be chosen.
     #[must_use]
     pub fn is_chosen(&self, slot: Slot) -> bool {
         slot < self.chosen_below || self.ahead.get(slot).is_some()
     }
 
-    /// Behind the last slot that is known to be chosen.
+    /// The slot after the highest slot that is known to be chosen.
     #[must_use]
     pub fn chosen_end(&self) -> Slot {
         self.ahead
@@ -86,7 +87,7 @@ impl Learner {
             .map_or(self.chosen_below, |(slot, _)| slot.next())
     }
 
-    /// The value of a chosen slot that is not released yet.
+    /// The value of `slot`, if it is chosen but not released yet.
     #[must_use]
     pub fn ahead(&self, slot: Slot) -> Option<&Value> {
         self.ahead.get(slot)
@@ -97,22 +98,23 @@ impl Learner {
         self.ahead.from(Slot(0))
     }
 
-    /// Starts to tally another ballot; what was counted before counts no more.
+    /// Starts to count acknowledgements at `ballot`, and discards those of earlier ballots.
     pub fn lead<P: Probe>(&mut self, ballot: Ballot, probe: &mut P) {
         contract!(
             probe,
-            TalliedBallotsIncrease,
+            CountedBallotsIncrease,
             ballot > self.ballot,
-            "votes at {ballot} are counted after those at {}",
+            "the learner starts to count ballot {ballot}, which is not above the previous ballot \
+             {}",
             self.ballot
         );
         self.ballot = ballot;
-        if probe.flip(Bug::TalliesSurviveElection, true, self.tallies.is_empty()) {
+        if !self.bug_tallies_survive_election(probe) {
             self.tallies.clear();
         }
     }
 
-    /// A durable vote of `voter`. Says whether the slot is chosen by it.
+    /// Counts a durable accept of `voter`. Returns whether the undecided `slot` now has a quorum.
     pub fn on_vote<P: Probe>(
         &mut self,
         voter: NodeId,
@@ -121,35 +123,28 @@ impl Learner {
         quorum: &Quorum,
         probe: &mut P,
     ) -> bool {
-        if probe.flip(Bug::AckBallotUnchecked, ballot != self.ballot, false) || self.is_chosen(slot)
-        {
+        let is_stale = probe.flip(Bug::AckBallotUnchecked, ballot != self.ballot, false);
+        if is_stale || self.is_chosen(slot) {
             return false;
         }
         contract!(
             probe,
             ChosenAtOneBallot,
             ballot == self.ballot,
-            "a vote in slot {slot} at {ballot} counts at {}",
+            "an acknowledgement of slot {slot} at ballot {ballot} is counted for ballot {}",
             self.ballot
         );
         let tally = self.tallies.get_or_default(slot);
-        let new = tally.voters.insert(voter);
-        if probe.flip(Bug::AcceptAckCountedTwice, new, true) {
-            tally.count += 1;
-        }
-        let counted_twice = tally.count > tally.voters.len() && tally.count >= quorum.size();
-        let chosen = quorum.is_reached(tally.voters) || counted_twice;
-        let chosen = probe.flip(
-            Bug::ReplyBeforeQuorum,
-            chosen,
-            tally.voters.len() >= 2.min(quorum.size()),
-        );
+        let is_new = tally.voters.insert(voter);
+        let chosen = quorum.is_reached(tally.voters);
+        let chosen = tally.bug_accept_ack_counted_twice(is_new, chosen, quorum, probe);
+        let chosen = tally.bug_reply_before_quorum(chosen, quorum, probe);
         if chosen {
             contract!(
                 probe,
                 ChosenMeansQuorum,
                 quorum.is_reached(tally.voters),
-                "slot {slot} is chosen with {} of the {} votes that a quorum takes",
+                "slot {slot} is committed with accepts from {} replicas, but a quorum is {}",
                 tally.voters.len(),
                 quorum.size()
             );
@@ -157,7 +152,7 @@ impl Learner {
         chosen
     }
 
-    /// Who has voted in a slot at the tallied ballot.
+    /// The replicas that have acknowledged `slot` at the current ballot.
     #[must_use]
     pub fn voters(&self, slot: Slot) -> NodeSet {
         self.tallies
@@ -165,19 +160,19 @@ impl Learner {
             .map_or(NodeSet::default(), |tally| tally.voters)
     }
 
-    /// In how many slots votes are counted.
+    /// The number of slots with acknowledgements that are being counted.
     #[must_use]
     pub fn tallied(&self) -> usize {
         self.tallies.len()
     }
 
-    /// A slot is chosen that was not.
+    /// Marks `slot` as chosen with `value`. The slot must not be marked already.
     pub fn choose<P: Probe>(&mut self, slot: Slot, value: Value, probe: &mut P) {
         contract!(
             probe,
             ChosenOnce,
             !self.is_chosen(slot),
-            "slot {slot} is chosen again"
+            "slot {slot} is marked as chosen for a second time"
         );
         probe.fact(|| Fact::Chosen {
             slot,
@@ -187,27 +182,24 @@ impl Learner {
         self.ahead.insert(slot, value);
     }
 
-    /// The next slot of the prefix, if it is chosen.
+    /// If the slot at the commit index is chosen, returns it and advances the commit index.
     pub fn release<P: Probe>(&mut self, probe: &mut P) -> Option<(Slot, Value)> {
         let (slot, _) = self.ahead.first()?;
         contract!(
             probe,
-            ChosenAreReleasedOnce,
+            ChosenSlotIsReleasedOnce,
             slot >= self.chosen_below,
-            "slot {slot} waits to be released, and {} are",
+            "slot {slot} is waiting to be applied, but it is below the commit index {}",
             self.chosen_below
         );
-        if probe.flip(
-            Bug::CommitOverHole,
-            slot != self.chosen_below,
-            slot < self.chosen_below,
-        ) {
+        let must_wait = slot != self.chosen_below;
+        if probe.flip(Bug::CommitOverHole, must_wait, slot < self.chosen_below) {
             return None;
         }
         let value = self
             .ahead
             .pop_first()
-            .expect("the first entry was just looked at")
+            .expect("the first entry was checked above")
             .1;
         self.chosen_below = slot.next();
         Some((slot, value))
@@ -233,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_counted_and_not_messages() {
+    fn quorum_counts_replicas_not_messages() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
         assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
@@ -264,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn another_ballot_begins_without_votes() {
+    fn new_ballot_discards_earlier_acknowledgements() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
         assert!(!learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe));
@@ -275,12 +267,12 @@ mod tests {
     }
 
     #[test]
-    fn votes_are_counted_until_their_slot_is_chosen() {
+    fn acknowledgements_are_counted_until_the_slot_is_chosen() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         learner.lead(BALLOT, &mut probe);
         learner.on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
         let voted: Vec<_> = learner.voters(Slot(0)).iter().collect();
-        assert_eq!(voted, [NodeId(1)], "the others are asked again");
+        assert_eq!(voted, [NodeId(1)], "only replica 1 has acknowledged");
         assert!(learner.on_vote(NodeId(2), BALLOT, Slot(0), &three(), &mut probe));
         learner.choose(Slot(0), value("a"), &mut probe);
         assert!(!learner.on_vote(NodeId(0), BALLOT, Slot(0), &three(), &mut probe));
@@ -288,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_fills_a_hole_and_what_is_behind_it_goes_on() {
+    fn snapshot_over_a_gap_releases_the_later_slots() {
         let (mut learner, mut probe) = (Learner::new(Slot(0)), Full::default());
         for slot in [1, 3, 5].map(Slot) {
             learner.choose(slot, value("a"), &mut probe);
@@ -301,13 +293,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenPrefixMonotonic")]
-    fn a_prefix_that_shrinks_breaks_its_contract() {
+    fn falling_commit_index_fails_an_assertion() {
         Learner::new(Slot(4)).resume(Slot(3), &mut Full::default());
     }
 
     #[test]
-    #[should_panic(expected = "contract TalliedBallotsIncrease")]
-    fn a_ballot_counted_twice_breaks_its_contract() {
+    #[should_panic(expected = "contract CountedBallotsIncrease")]
+    fn counting_the_same_ballot_again_fails_an_assertion() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
             learner.lead(BALLOT, &mut Full::default());
@@ -316,9 +308,10 @@ mod tests {
 
     #[test]
     #[should_panic(
-        expected = "contract ChosenMeansQuorum: slot 0 is chosen with 1 of the 2 votes that a quorum takes"
+        expected = "contract ChosenMeansQuorum: slot 0 is committed with accepts from 1 replicas, \
+                    but a quorum is 2"
     )]
-    fn one_voter_counted_twice_breaks_a_contract() {
+    fn counting_an_acknowledgement_twice_fails_an_assertion() {
         let (mut learner, mut probe) = (
             Learner::new(Slot(0)),
             Full::new(Some(Bug::AcceptAckCountedTwice)),
@@ -331,14 +324,14 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenAtOneBallot")]
-    fn a_vote_at_an_old_ballot_that_counts_breaks_a_contract() {
+    fn counting_an_acknowledgement_of_another_ballot_fails_an_assertion() {
         let mut probe = Full::new(Some(Bug::AckBallotUnchecked));
         Learner::new(Slot(0)).on_vote(NodeId(1), BALLOT, Slot(0), &three(), &mut probe);
     }
 
     #[test]
-    #[should_panic(expected = "contract ChosenAreReleasedOnce")]
-    fn a_slot_released_again_breaks_its_contract() {
+    #[should_panic(expected = "contract ChosenSlotIsReleasedOnce")]
+    fn releasing_a_slot_twice_fails_an_assertion() {
         let mut learner = Learner::new(Slot(4));
         learner.ahead.insert(Slot(3), value("a"));
         learner.release(&mut Full::default());
@@ -346,7 +339,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ChosenOnce")]
-    fn a_slot_chosen_again_breaks_its_contract() {
+    fn choosing_a_slot_twice_fails_an_assertion() {
         let mut learner = Learner::new(Slot(0));
         for _ in 0..2 {
             learner.choose(Slot(3), value("a"), &mut Full::default());

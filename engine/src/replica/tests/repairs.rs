@@ -1,13 +1,13 @@
-//! Damaged logs that say what they have lost.
+//! Repairs of corrupt logs whose lost records are known to be in committed slots.
 
 use super::*;
 
-/// The value of a slot.
+/// Returns a value that is unique to `slot`.
 fn value(slot: u64) -> Value {
     Value::with_operation(&slot.to_le_bytes())
 }
 
-/// What is left of a log in which slots 0 to 5 were voted for, and 0 to 4 chosen, when this slot's vote is lost.
+/// Returns a log with slots 0 to 5 accepted and 0 to 4 committed, minus the accept of slot `lost`.
 fn without(lost: u64) -> Recovered {
     let vote = |slot| Record::Vote {
         slot: Slot(slot),
@@ -28,7 +28,7 @@ fn without(lost: u64) -> Recovered {
     }
 }
 
-/// Two of three replicas, whose disks are fast. The third is away.
+/// Two of three replicas, with disks that complete at once. The third replica is down.
 struct Pair {
     replicas: Vec<Replica<KeyValue, Full>>,
     effects: Vec<Effects>,
@@ -53,8 +53,8 @@ impl Pair {
         }
     }
 
-    /// Lets both go on for so long, in seconds.
-    fn go_on(&mut self, seconds: u64) {
+    /// Runs both replicas for `seconds`.
+    fn run_for(&mut self, seconds: u64) {
         for _ in 0..100 * seconds {
             self.settle();
             self.now.mono = self.now.mono + Span::from_millis(10);
@@ -64,12 +64,12 @@ impl Pair {
         }
     }
 
-    /// Lets the disks do what they are asked for, and the messages arrive, until there is nothing more.
+    /// Completes disk operations and delivers messages until none are left.
     fn settle(&mut self) {
         let now = self.now;
         let wants_more = |fx: &Effects| {
-            let (told, logs) = (!fx.sends.is_empty(), !fx.records.is_empty());
-            told || logs || fx.promise.is_some() || fx.snapshot.is_some() || fx.halt.is_some()
+            let (sends_any, logs) = (!fx.sends.is_empty(), !fx.records.is_empty());
+            sends_any || logs || fx.promise.is_some() || fx.snapshot.is_some() || fx.halt.is_some()
         };
         while let Some(node) = self.effects.iter().position(wants_more) {
             let done = std::mem::take(&mut self.effects[node]);
@@ -85,7 +85,10 @@ impl Pair {
             if let Some(snapshot) = done.snapshot {
                 replica.on_saved(now.mono, snapshot.below, fx);
             }
-            let (other, from) = (1 - node, NodeId(u8::try_from(node).expect("one of two")));
+            let (other, from) = (
+                1 - node,
+                NodeId(u8::try_from(node).expect("the index is 0 or 1")),
+            );
             for (to, message) in done.sends {
                 if to == To::Peers || to == To::One(NodeId(1 - from.0)) {
                     let fx = &mut self.effects[other];
@@ -97,19 +100,19 @@ impl Pair {
 }
 
 #[test]
-fn a_majority_of_damaged_nodes_repair_each_other() {
+fn majority_of_corrupt_replicas_repair_each_other() {
     let mut pair = Pair::boot([without(1), without(3)]);
     assert!(pair.replicas.iter().all(Replica::has_lost_votes));
-    pair.go_on(10);
+    pair.run_for(10);
     for replica in &pair.replicas {
         assert!(!replica.has_lost_votes());
-        // It was open, and whoever leads next finds it.
+        // Slot 5 was uncommitted, so the next leader must recover it.
         assert_eq!(replica.librarian.get(Slot(5)), Some(&value(5)));
     }
 }
 
 #[test]
-fn open_votes_that_are_left_go_into_the_new_log() {
+fn surviving_uncommitted_accepts_are_copied_to_the_new_log() {
     let is_there = |bug| {
         let (_, fx) = booted(bug, without(1));
         let about = |record: &Record| matches!(record, Record::Vote { slot: Slot(5), .. });

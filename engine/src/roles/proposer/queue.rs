@@ -1,9 +1,8 @@
-//! Commands that wait for a place in the window, and the batches that they leave in. A batch is closed by
-//! count, by bytes, or by the time that its first command has waited.
+//! The queue of commands that wait for room in the window. They leave in batches. A batch is due
+//! when it is full by count or by bytes, or when its first command has waited for `batch_delay`.
 
 use super::Proposer;
 use super::phase::{Phase, Queued};
-use crate::bugs::Bug;
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{Origin, Slot};
@@ -12,10 +11,10 @@ use crate::probe::Probe;
 use crate::time::Mono;
 
 impl Proposer {
-    /// Takes a command in, unless the queue is full: then the client should come back later.
+    /// Queues a command.
     ///
     /// # Errors
-    /// The command itself.
+    /// Returns the command if the queue is full. The client should retry later.
     pub fn enqueue(&mut self, command: Queued) -> Result<(), Queued> {
         if self.queue.len() >= self.queue_max {
             return Err(command);
@@ -24,19 +23,19 @@ impl Proposer {
         Ok(())
     }
 
-    /// How many commands wait for a place in a batch.
+    /// The number of queued commands.
     #[must_use]
     pub fn queued(&self) -> usize {
         self.queue.len()
     }
 
-    /// Whether a single command is larger than a batch may be.
+    /// Whether `command` alone exceeds the byte limit of a batch.
     #[must_use]
     pub fn too_large(&self, command: &Queued) -> bool {
         command.size() > self.batch.1
     }
 
-    /// The next batch and its slot, if the window has a place and the batch is due.
+    /// Dequeues the next batch and returns it with its slot, if it is due and the window has room.
     pub fn batch<P: Probe>(&mut self, now: Mono, probe: &mut P) -> Option<(Slot, Value)> {
         let Phase::Leading(lead) = &self.phase else {
             return None;
@@ -45,9 +44,9 @@ impl Proposer {
         let free = lead.in_flight.last().is_none_or(|(last, _)| last < slot);
         contract!(
             probe,
-            FreshSlotsAreFree,
+            NextSlotIsFree,
             free,
-            "slot {slot} is next at {}, and taken",
+            "the leader's next free slot {slot} at ballot {} is not above all proposals in flight",
             lead.ballot
         );
         let has_room = lead.recovered.is_empty() && lead.takes(slot, self.places());
@@ -59,9 +58,7 @@ impl Proposer {
         while let Some(command) = self.queue.front() {
             bytes += command.size();
             if count == self.batch.0 || (count > 0 && bytes > self.batch.1) {
-                if probe.flip(Bug::BatchDropsOverflow, false, count < self.batch.0) {
-                    self.queue.pop_front();
-                }
+                self.bug_batch_drops_overflow(count, probe);
                 break;
             }
             match (&command.id, &command.operation) {
@@ -86,9 +83,9 @@ impl Proposer {
         let left = waited - self.queue.len();
         contract!(
             probe,
-            WhatLeavesTheQueueIsProposed,
+            DequeuedCommandsAreProposed,
             left == self.builder.len() as usize,
-            "{left} commands leave the queue, and the batch of slot {slot} has {}",
+            "{left} commands were dequeued for slot {slot}, but its batch holds {}",
             self.builder.len()
         );
         Some((slot, self.builder.finish()))

@@ -1,14 +1,19 @@
-//! Phase 1: what could be chosen already comes back, in pages, from a quorum.
+//! Phase 1: collects from a quorum, in pages, every value that might have been chosen.
 //!
-//! A candidate that lags fetches what is chosen meanwhile, and need not hear it from each promiser as well. So the
-//! next page of a promise waits while catch-up is at least half as fast, and begins behind what that has brought. Where
-//! catch-up is slower, or is not answered, the promises tell all.
+//! A lagging candidate fetches committed values by catch-up at the same time, and does not need
+//! them from every acceptor as well. So the next page of a promise waits while catch-up is at least
+//! half as fast, and then starts after the slots that catch-up delivered. If catch-up is slower or
+//! gets no reply, the promises deliver all slots.
 
 use std::collections::BTreeMap;
 
 use super::Proposer;
+use super::injected::{
+    RecoveryBugState, bug_overtaken_candidate_proposes_anew, bug_phase1_ranks_by_ballot_alone,
+    bug_prepare_is_not_resent, bug_recovered_end_off_by_one,
+};
 use super::phase::{Cursor, Lead, Page, Phase, Progress, Recovery};
-use crate::bugs::Bug;
+use crate::bugs::{Bug, return_if};
 use crate::command::Value;
 use crate::contract;
 use crate::ids::{Ballot, NodeId, NodeSet, Slot};
@@ -17,17 +22,17 @@ use crate::probe::Probe;
 use crate::quorum::Quorum;
 use crate::time::Mono;
 
-/// What a promise says of a slot, for people.
+/// Describes an entry of a promise for an assertion message.
 fn reported((chosen, ballot): (bool, Ballot)) -> String {
     if chosen {
-        "what is chosen".to_owned()
+        "a value known to be chosen".to_owned()
     } else {
-        format!("a vote at {ballot}")
+        format!("a value accepted at ballot {ballot}")
     }
 }
 
 impl Proposer {
-    /// Begins phase 1.
+    /// Starts phase 1 of `ballot` for the slots from `from` on.
     pub fn recover(&mut self, ballot: Ballot, from: Slot, now: Mono) {
         self.phase = Phase::Recovering(Recovery {
             ballot,
@@ -35,19 +40,17 @@ impl Proposer {
             cursors: BTreeMap::new(),
             caught_up_at: None,
             complete: NodeSet::default(),
-            last_pages: 0,
             reported: BTreeMap::new(),
-            own: Vec::new(),
-            copies: BTreeMap::new(),
             began: now,
             pace: self.resend,
             resend_at: now + self.resend,
             failures: 0,
+            injected: RecoveryBugState::default(),
         });
     }
 
-    /// The nodes that phase 1 still waits for, with the page that is wanted, if it is time to ask
-    /// again.
+    /// If the retransmission timeout has expired, returns the peers to send a prepare to again,
+    /// each with the first slot of the missing page.
     pub fn ask_again<P: Probe>(
         &mut self,
         now: Mono,
@@ -63,11 +66,10 @@ impl Proposer {
         }
         recovery.failures += 1;
         recovery.resend_at = now + recovery.pace.backed_off(recovery.failures).min(longest);
-        if !probe.flip(Bug::Phase1ReplyLostNoRetry, true, false) {
-            return Vec::new();
-        }
+        return_if!(bug_prepare_is_not_resent(probe), Vec::new());
         let waiting = peers.filter(|peer| !recovery.complete.contains(*peer));
-        // How long others take says nothing of who has told nothing yet: its answer may be lost.
+        // Always retry a peer that has sent no page. Its reply may be lost, however slow the others
+        // are.
         let is_late = |peer: &NodeId| {
             let next = recovery.cursors.get(peer);
             next.is_none_or(|next| next.is_asked && now - next.since >= recovery.pace)
@@ -76,7 +78,8 @@ impl Proposer {
         late.map(|peer| (peer, recovery.wanted(peer).0)).collect()
     }
 
-    /// Catch-up has brought something. Says whether that is progress of phase 1: a promise is told in part.
+    /// Notes that catch-up has advanced. Returns whether that is progress for phase 1, which it is
+    /// while a promise is partly received.
     pub fn on_caught_up(&mut self, now: Mono) -> bool {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return false;
@@ -85,8 +88,9 @@ impl Proposer {
         !recovery.cursors.is_empty()
     }
 
-    /// Whom to ask for its next page now, and from which slot on. This node has all that is chosen below `known`,
-    /// and fetches the rest below `heard`.
+    /// Returns the peers to ask for their next page now, each with the page's first slot. `known`
+    /// is this replica's commit index, and `heard` is the commit index that catch-up is heading
+    /// for.
     pub fn next_pages(&mut self, now: Mono, known: Slot, heard: Slot) -> Vec<(NodeId, Slot)> {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Vec::new();
@@ -107,9 +111,9 @@ impl Proposer {
         pages
     }
 
-    /// A page of a promise at `ballot` from `node`, which may be this one. How long it took says when to ask
-    /// again for the next one, and to send again what is proposed: where messages are slow, more of them make it
-    /// worse.
+    /// Merges a page of the promise of `ballot` from `node`, which may be this replica. The page's
+    /// round-trip time sets the retransmission timeout of later prepares and of the first accepts,
+    /// because early retransmissions make a slow link worse.
     pub fn on_promise<P: Probe>(
         &mut self,
         now: Mono,
@@ -124,14 +128,12 @@ impl Proposer {
         let Phase::Recovering(recovery) = &mut self.phase else {
             return Progress::Nothing;
         };
-        let earlier = ballot < recovery.ballot;
-        if recovery.ballot != ballot
-            && !probe.flip(Bug::PromiseOfEarlierCampaignCounts, false, earlier)
-        {
+        if ballot != recovery.ballot && !recovery.bug_earlier_promise_counts(ballot, probe) {
             return Progress::Nothing;
         }
         let (wanted, since) = recovery.wanted(node);
-        // Of two answers to one question the longer one may come last.
+        // A repeated prepare gets a shorter page, so the longer reply is still useful if it arrives
+        // later.
         let is_old = from > wanted || next.is_some_and(|next| next <= wanted);
         let repeated = is_old || recovery.complete.contains(node);
         if repeated && !probe.flip(Bug::PromiseCountedTwice, false, next.is_none()) {
@@ -140,32 +142,18 @@ impl Proposer {
         if !own {
             recovery.pace = (now - since).twice().clamp(shortest, longest);
         }
+        let injected = &mut recovery.injected;
+        injected.bug_note_own_accepts(own, &votes);
         for vote in votes {
-            if own {
-                recovery.own.push(vote.slot);
-            }
             match recovery.reported.get_mut(&vote.slot) {
                 None => {
                     recovery.reported.insert(vote.slot, vote);
                 }
                 Some(best) => {
-                    let open = !vote.chosen && !best.chosen;
-                    if probe.flip(Bug::RecoveredValueKeepsOldBallot, false, open) {
-                        let copies = recovery.copies.entry(vote.slot).or_insert(1);
-                        if vote.value == best.value {
-                            *copies += 1;
-                            best.chosen = *copies >= quorum.size();
-                        } else if vote.ballot > best.ballot {
-                            *copies = 1;
-                        }
-                    }
+                    injected.bug_recovered_value_keeps_old_ballot(best, &vote, quorum, probe);
                     let rank = (vote.chosen, vote.ballot);
                     let higher = rank > (best.chosen, best.ballot);
-                    let higher = probe.flip(
-                        Bug::Phase1RanksByBallotAlone,
-                        higher,
-                        vote.ballot > best.ballot,
-                    );
+                    let higher = bug_phase1_ranks_by_ballot_alone(best, &vote, higher, probe);
                     if probe.flip(Bug::Phase1PicksArbitraryValue, higher, false) {
                         *best = vote;
                     }
@@ -174,9 +162,10 @@ impl Proposer {
                         probe,
                         ValIsHighestNumberedProposal,
                         kept >= rank,
-                        "slot {}: keeps {}, and is told of {}",
-                        best.slot,
+                        "phase 1 kept {} for slot {}, although a promise reported {}, which takes \
+                         precedence",
                         reported(kept),
+                        best.slot,
                         reported(rank)
                     );
                 }
@@ -198,24 +187,22 @@ impl Proposer {
         }
         recovery.cursors.remove(&node);
         recovery.complete.insert(node);
-        recovery.last_pages += 1;
-        if probe.flip(
-            Bug::PromiseCountedTwice,
-            quorum.is_reached(recovery.complete),
-            recovery.last_pages >= quorum.size(),
-        ) {
+        let is_complete = quorum.is_reached(recovery.complete);
+        let is_complete = recovery.bug_promise_counted_twice(is_complete, quorum, probe);
+        if is_complete {
             Progress::Complete
         } else {
             Progress::Nothing
         }
     }
 
-    /// Ends phase 1: what to propose for each slot up to the last one that was reported or that is
-    /// known to be chosen, holes included. `chosen` are those that need no proposal.
+    /// Ends phase 1. Returns a value for every slot from the start of phase 1 to the highest slot
+    /// that was reported or is below `chosen_end`, with no-ops in the gaps. Entries marked `chosen`
+    /// need no proposal.
     ///
-    /// A candidate that was overtaken may know more chosen slots than its promises report. What it
-    /// proposes anew comes behind them: a vote at its ballot for another value, below its commit
-    /// point, would be taken for chosen.
+    /// A candidate that a higher ballot has overtaken may know more chosen slots than its promises
+    /// report. New commands must go after those slots. Otherwise a follower could accept another
+    /// value in such a slot, and treat it as chosen when the leader's commit index passes it.
     pub fn lead<P: Probe>(
         &mut self,
         chosen_end: Slot,
@@ -226,13 +213,13 @@ impl Proposer {
             return Vec::new();
         }
         let Phase::Recovering(recovery) = std::mem::take(&mut self.phase) else {
-            unreachable!("it was just looked at")
+            unreachable!("the phase was checked above")
         };
         contract!(
             probe,
             LeadsWithQuorumOfPromises,
             quorum.is_reached(recovery.complete),
-            "{} leads with {} of the {} promises that a quorum takes",
+            "phase 1 of ballot {} ended with promises from {} replicas, but a quorum is {}",
             recovery.ballot,
             recovery.complete.len(),
             quorum.size()
@@ -241,66 +228,49 @@ impl Proposer {
             ballot,
             from,
             mut reported,
-            own,
             pace,
+            injected,
             ..
         } = recovery;
         let reported_end = reported
             .last_key_value()
             .map_or(from, |(slot, _)| slot.next());
-        let own_end = own.last().map_or(from, |slot| slot.next());
-        let forgets = probe.flip(
-            Bug::OvertakenCandidateProposesAnew,
-            false,
-            reported_end < chosen_end,
-        );
-        let end = if forgets {
-            reported_end
-        } else {
-            reported_end.max(chosen_end)
-        };
-        let end = if probe.flip(Bug::NextSlotFromOwnLog, false, own_end < end) {
-            own_end
-        } else {
-            end
-        };
+        let end = reported_end.max(chosen_end);
+        let end = bug_overtaken_candidate_proposes_anew(end, reported_end, probe);
+        let end = injected.bug_next_slot_from_own_log(from, end, probe);
         contract!(
             probe,
             ReportedSlotsAreProposed,
             end >= reported_end,
-            "{ballot} begins at {end}, and votes go up to {reported_end}"
+            "the leader of ballot {ballot} starts new proposals at slot {end}, but promises \
+             reported accepts up to {reported_end}"
         );
-        let last_is_left_out = probe.flip(Bug::RecoveredEndOffByOne, false, end > from);
         self.phase = Phase::Leading(Lead {
-            recovered_end: Slot(end.0 - u64::from(last_is_left_out)),
+            recovered_end: bug_recovered_end_off_by_one(from, end, probe),
             ..Lead::new(ballot, end, pace)
         });
-        let mut plan = Vec::new();
+        let mut recovered = Vec::new();
         for slot in (from.0..end.0).map(Slot) {
-            let value = reported.remove(&slot);
-            let ignored = slot < own_end && value.is_some() && own.binary_search(&slot).is_err();
-            let value = if probe.flip(Bug::Phase1FillsHolesFromOwnLog, false, ignored) {
-                None
-            } else {
-                value
-            };
-            if value.is_none() && probe.flip(Bug::TakeoverLeavesHoles, false, true) {
-                continue;
+            let vote = reported.remove(&slot);
+            let vote = injected.bug_phase1_fills_holes_from_own_log(slot, vote, probe);
+            match vote {
+                Some(vote) => recovered.push(vote),
+                None if probe.flip(Bug::TakeoverLeavesHoles, false, true) => {}
+                None => recovered.push(Vote {
+                    slot,
+                    ballot: Ballot::ZERO,
+                    value: Value::noop(),
+                    chosen: false,
+                }),
             }
-            plan.push(value.unwrap_or(Vote {
-                slot,
-                ballot: Ballot::ZERO,
-                value: Value::noop(),
-                chosen: false,
-            }));
         }
         contract!(
             probe,
             EverySlotIsProposed,
-            plan.len() as u64 == end.since(from),
-            "{ballot} proposes in {} slots of {from}..{end}",
-            plan.len()
+            recovered.len() as u64 == end.since(from),
+            "the leader of ballot {ballot} recovers only {} of the slots in {from}..{end}",
+            recovered.len()
         );
-        plan
+        recovered
     }
 }
