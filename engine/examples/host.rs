@@ -1,12 +1,14 @@
-//! Three nodes, each in a thread with a folder and a UDP socket. A client puts a value, all nodes stop, and
-//! when they have come back it finds the value again.
+//! Runs three nodes, each in a thread with its own directory and UDP socket. A client writes a
+//! value, all nodes restart, and the client reads the value back.
 //!
-//! Here a node waits for its disk. In earnest operations run beside it, on files that stay open: of one that
-//! was closed in between, a failed write may never be told, and the node would vouch for what is lost.
+//! For brevity, this host blocks on each disk operation and reopens the file every time. A
+//! production host runs disk operations on another thread, and must keep files open: if a file is
+//! closed between a write and its fsync, a write error may never be reported, and the node would
+//! acknowledge lost data.
 #![expect(
     clippy::disallowed_methods,
     clippy::disallowed_types,
-    reason = "clocks and threads are the host's"
+    reason = "a host needs clocks and threads"
 )]
 
 use std::fs::{self, File, OpenOptions};
@@ -27,7 +29,7 @@ use synod_engine::node::Node;
 use synod_engine::time::{Mono, Now, Wall};
 use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName};
 
-/// More than a datagram can hold.
+/// A buffer size that holds any UDP datagram.
 const DATAGRAM: usize = 1 << 16;
 
 fn config(node: u8) -> Config {
@@ -37,7 +39,7 @@ fn config(node: u8) -> Config {
     }
 }
 
-/// Runs a node until it is told to stop.
+/// Runs a node until `stop` is set or the node halts.
 fn run(
     config: Config,
     folder: &Path,
@@ -51,7 +53,7 @@ fn run(
         mono: Mono(nanos(began.elapsed())),
         wall: Wall(nanos(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default())),
     };
-    // For timeouts alone: nodes, and boots of one node, should draw others.
+    // The entropy only randomises timeouts. It should differ between nodes and between boots.
     let mut entropy = [config.node.0; 32];
     entropy[..8].copy_from_slice(&now().wall.0.to_le_bytes());
     let mut node = Node::new(config, KeyValue::new(), ());
@@ -61,12 +63,12 @@ fn run(
         while !outputs.is_empty() {
             for output in std::mem::take(&mut outputs) {
                 match output {
-                    // What does not arrive is sent again.
+                    // Send errors can be ignored, because nodes and clients retransmit.
                     Output::Send { to, bytes } => {
                         let _ = socket.send_to(&bytes, nodes[usize::from(to.0)]);
                     }
                     Output::Reply { to, bytes } => {
-                        let port = u16::try_from(to.0).expect("clients are named by their ports");
+                        let port = u16::try_from(to.0).expect("a client address is a port");
                         let _ = socket.send_to(&bytes, (Ipv4Addr::LOCALHOST, port));
                     }
                     Output::Disk { op, what } => {
@@ -100,13 +102,13 @@ fn run(
             };
             node.step(now(), input, &mut outputs);
         }
-        // Nothing happens if it is too early.
+        // An early deadline is harmless.
         node.step(now(), Input::Deadline, &mut outputs);
     }
     Ok(())
 }
 
-/// Does what a node asks of its folder.
+/// Performs a disk operation in a node's directory.
 fn perform(folder: &Path, what: DiskOp) -> io::Result<DiskOk> {
     let path = |file: FileName| folder.join(file.as_str());
     let open = |file| OpenOptions::new().read(true).write(true).open(path(file));
@@ -145,7 +147,7 @@ fn perform(folder: &Path, what: DiskOp) -> io::Result<DiskOk> {
     Ok(DiskOk::Done)
 }
 
-/// Runs all nodes while somebody works with them.
+/// Runs all nodes until `work`, which receives their addresses, returns.
 fn serve<T>(folder: &Path, work: impl FnOnce(&[SocketAddr]) -> io::Result<T>) -> io::Result<T> {
     let bind = |_| UdpSocket::bind((Ipv4Addr::LOCALHOST, 0));
     let sockets = (0..3).map(bind).collect::<io::Result<Vec<_>>>()?;
@@ -159,7 +161,7 @@ fn serve<T>(folder: &Path, work: impl FnOnce(&[SocketAddr]) -> io::Result<T>) ->
             let folder = folder.join(node.to_string());
             threads.spawn(move || {
                 if let Err(error) = run(config(node), &folder, socket, nodes, stop) {
-                    eprintln!("node {node} stops: {error}");
+                    eprintln!("node {node} stopped: {error}");
                 }
             });
         }
@@ -169,7 +171,7 @@ fn serve<T>(folder: &Path, work: impl FnOnce(&[SocketAddr]) -> io::Result<T>) ->
     })
 }
 
-/// Asks one node after the other until the one that leads answers.
+/// Sends a request to each node in turn until the leader answers.
 fn ask(nodes: &[SocketAddr], request: &Request) -> io::Result<Outcome> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
     socket.set_read_timeout(Some(Duration::from_millis(100)))?;
@@ -200,7 +202,7 @@ fn main() -> io::Result<()> {
     for node in 0..3 {
         let folder = folder.join(node.to_string());
         fs::create_dir_all(&folder)?;
-        // Once in a node's life: one that is formatted again has forgotten what it promised.
+        // Format a node only once. Formatting it again would erase its promises.
         for (file, data) in Node::<KeyValue, ()>::format(&config(node)) {
             fs::write(folder.join(file.as_str()), data)?;
             perform(&folder, DiskOp::Sync(file))?;
@@ -228,7 +230,7 @@ fn main() -> io::Result<()> {
         ask(nodes, &Request::Read { nonce, operation })
     })?;
     let Outcome::Read { result, .. } = read else {
-        panic!("a read is answered with what it found, and not with {read:?}");
+        panic!("expected the result of the read, got {read:?}");
     };
     let found = Returned::decode(&result);
     assert_eq!(found, Some(Returned::Value(Some(value))));

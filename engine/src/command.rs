@@ -1,7 +1,7 @@
-//! What a slot carries: a value, which is a batch of commands or a no-op.
+//! The value of a slot, which is a batch of commands or a no-op.
 //!
-//! A value stays encoded while it is proposed, voted for, logged and sent; only the executor opens
-//! it. So a vote copies a pointer, and two values are equal when their bytes are.
+//! A value stays encoded while it is proposed, accepted, logged and sent; only the executor decodes
+//! it. Accepting a value therefore copies a pointer, and two values are equal if their bytes are.
 
 use std::sync::Arc;
 
@@ -9,13 +9,13 @@ use synod_port::files::Bytes;
 
 use crate::ids::{Origin, Sequence, SessionId};
 
-/// The value of one slot: an encoded batch. The empty value is the no-op that phase 1 fills holes
-/// with.
+/// The value of one slot: an encoded batch. The empty value is the no-op, with which a new leader
+/// fills holes in the log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Value(pub Bytes);
 
 impl Value {
-    /// The no-op.
+    /// Returns the no-op.
     #[must_use]
     pub fn noop() -> Self {
         Self(Arc::from([]))
@@ -31,21 +31,21 @@ impl Value {
 /// One command of a batch, borrowed from the value that holds it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Command<'a> {
-    /// Open a session. `nonce` lets the client recognise the reply.
+    /// Opens a session.
     Register {
-        /// Chosen by the client, another one for each session that it wants.
+        /// A number that the client chooses for each session, and by which it recognises the reply.
         nonce: u64,
-        /// Who answers whom.
+        /// The node and connection that received the request, and so must send the reply.
         origin: Origin,
     },
-    /// Apply an operation to the state machine, exactly once in its session.
+    /// Applies an operation to the state machine, exactly once in its session.
     Apply {
         /// The session.
         session: SessionId,
         /// The request's number in the session.
         sequence: Sequence,
-        /// Every request below this one has been answered; its reply may be forgotten (RIFL's
-        /// acknowledgement).
+        /// The client has received the replies to all requests below this number, so they may be
+        /// discarded (RIFL's acknowledgement).
         answered_below: Sequence,
         /// The state machine's own encoding of the operation.
         operation: &'a [u8],

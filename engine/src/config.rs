@@ -1,77 +1,108 @@
-//! What a host decides about a replica before it boots. The bounds are checked by
-//! [`Config::validate`].
+//! The settings that a host passes to [`Node::new`](crate::node::Node::new).
 
 use crate::ids::{ClusterId, NodeId};
 use crate::time::Span;
 
-/// The settings of one replica. All replicas of a cluster should have the same, `node` apart.
+/// The settings of one replica. [`Config::new`] supplies the defaults, and [`Config::validate`]
+/// checks the limits.
+///
+/// All replicas of a cluster should have the same settings, apart from `node`. `cluster`, `node`,
+/// `nodes` and `sessions` are stored in the files and can never change. The others may change
+/// between boots.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The cluster.
+    /// The cluster's id. The node rejects frames and files that carry another id.
     pub cluster: ClusterId,
-    /// This node, below `nodes`.
+    /// This node's id, below `nodes`.
     pub node: NodeId,
-    /// How many nodes the cluster has, 1 to 63; they are numbered from 0.
+    /// The number of nodes in the cluster, 1 to 63. Their ids start at 0.
     pub nodes: u8,
-    /// Undecided slots that a leader keeps in flight, at least 1.
+    /// The maximum number of uncommitted slots that a leader keeps in flight. At least 1;
+    /// default 32.
     pub window: u64,
-    /// Commands in a batch, at least 1.
+    /// The maximum number of commands in one slot. 1 to 32,768; default 64.
     pub batch_count: u32,
-    /// Encoded bytes of a batch; a single larger command is refused.
+    /// The maximum encoded size of the commands in one slot, in bytes. A larger request is answered
+    /// with `TooLarge`. At least 32, and at most 16 MiB and half of `segment_bytes`; default
+    /// 16 KiB.
     pub batch_bytes: u32,
-    /// How long the first command of a batch may wait for company.
+    /// How long the first command of a batch may wait for more commands. Default 0.
     pub batch_delay: Span,
-    /// Commands that wait for a place in the window, and reads that wait for a round that confirms
-    /// them, before clients are told to come back later: so many of each.
+    /// The maximum number of commands that wait for a slot at the leader, and separately of reads
+    /// that wait for a confirmation round. Further requests are answered with `Busy`. At least 1;
+    /// default 1,024.
     pub queue: usize,
-    /// Records, and accepts without a promise, that wait for the disk before no more are taken in: no more than
-    /// have room in 256 MiB at `batch_bytes` each, but twice the window at least. Beyond it are those of one
-    /// message, and of the commands that a leader has queued.
+    /// The number of records, and of accepts that wait for a promise to be synced, at which the
+    /// node stops taking in more until the disk catches up. At least 1; default 4,096.
+    ///
+    /// The effective limit is at most 256 MiB divided by `batch_bytes`, but at least twice
+    /// `window`. The records of one message, and the commands that a leader has already queued, may
+    /// exceed it.
     pub backlog: usize,
-    /// A follower suspects its leader after a silence drawn from this range. A link has to carry the longest
-    /// message in less, for heartbeats wait behind it.
+    /// The lower bound of the election timeout. A follower suspects its leader after a silence of
+    /// random length between this and `election_max`. Default 150 ms.
+    ///
+    /// A link must carry the largest message in less than this time, because heartbeats queue
+    /// behind that message.
     pub election_min: Span,
-    /// The end of that range.
+    /// The upper bound of the election timeout. At least `election_min`; default 300 ms.
     pub election_max: Span,
-    /// The time between heartbeats, well below `election_min`.
+    /// The interval between a leader's heartbeats. Above 0 and at most half of `election_min`;
+    /// default 50 ms.
     pub heartbeat: Span,
-    /// Undecided accepts, and questions without an answer, are sent again after this long; later where answers take
-    /// longer.
+    /// The initial retransmission timeout for uncommitted accepts and unanswered requests to peers.
+    /// The node lengthens it when replies are slower. Above 0; default 60 ms.
     pub retransmit: Span,
-    /// Bytes of values in one message (a promise page, a catch-up reply); at least one value always
-    /// fits. An election waits for such messages: they have to get through well within `election_min`.
+    /// The maximum bytes of values in one promise page or catch-up reply, and the size of a
+    /// snapshot chunk. A message always holds at least one value. At least 1; default 64 KiB.
+    ///
+    /// An election waits for such messages, so a link must carry one well within `election_min`.
     pub message_bytes: u32,
-    /// Sessions that are kept, 1 to 2^24; beyond it the one that was idle longest, in log order, is
-    /// evicted. The same in the whole cluster, for ever: what commands mean depends on it.
+    /// The maximum number of client sessions. Beyond it, the session that has been idle longest in
+    /// log order is evicted. 1 to 2^24; default 256.
+    ///
+    /// Evictions decide which commands execute, so the value must be the same on all nodes and can
+    /// never change.
     pub sessions: u32,
-    /// A snapshot is taken, and the log cut behind the one before, each time that so many slots were
-    /// applied; 0: never.
+    /// The number of slots between two snapshots. After each snapshot, the log before the previous
+    /// one is removed. 0 disables this trigger; default 16,384.
     pub snapshot_slots: u64,
-    /// So it is each time that the values applied since one was due have so many bytes; 0: never. Where both
-    /// are the same in the whole cluster, a transfer goes on when its source changes.
+    /// The bytes of applied values after which a snapshot is due, counted since the last one was
+    /// due. 0 disables this trigger; default 64 MiB.
+    ///
+    /// If all nodes have the same `snapshot_slots` and `snapshot_bytes`, they take identical
+    /// snapshots, and a transfer can resume from another peer.
     pub snapshot_bytes: u64,
-    /// Files are read again and again, so that damage is found and replaced in time: a piece each time that so
-    /// long has passed; 0: never.
+    /// The interval between two reads of the scrubber, which rereads all files to find and replace
+    /// corrupt ones before a boot needs them. 0 disables scrubbing; default 1 s.
     pub scrub_interval: Span,
-    /// Bytes of such a piece: a multiple of a sector, at least one.
+    /// The length of each read of the scrubber, in bytes. A positive multiple of 512; default
+    /// 64 KiB.
     pub scrub_bytes: u32,
-    /// Length of a log segment in bytes: a multiple of 8 sectors (4 KiB), at most 128 MiB.
+    /// The length of a log segment, in bytes. A positive multiple of 4 KiB, at most 128 MiB;
+    /// default 1 MiB.
     pub segment_bytes: u32,
-    /// What the disk writes as one, in bytes: 512 to 4,096, a power of two. A power loss that catches it
-    /// at that may cost all that is in it, so nothing is written beside what is synced. Where the device
-    /// is not known, the default does.
+    /// The disk's unit of writing, in bytes: 512, 1,024, 2,048 or 4,096. The default, 4,096, is the
+    /// safe choice for an unknown device.
+    ///
+    /// A power loss during a write may destroy a whole block, so the log never writes to a block
+    /// that holds synced data.
     pub block_bytes: u32,
 }
 
-/// The version of what a log means. Whoever changes what comes of applying the same commands (batches, sessions, what
-/// is kept of results) raises it: then no build goes on with what another has agreed on.
+/// The version of the log's semantics.
+///
+/// Increase it with any change to the result of applying the same commands (batching, sessions,
+/// cached results). Builds with different versions reject each other's files and messages.
 pub(crate) const MEANING: u16 = 0;
 
-/// The bytes under one checksum; of these a power loss leaves all or nothing.
+/// The size of a sector in bytes. Each sector has its own checksum, and a power loss leaves either
+/// all of a sector's write or none of it.
 pub const SECTOR: usize = 512;
 
 impl Config {
-    /// Sensible settings for a cluster on one local network.
+    /// Returns the default settings for `node` in a cluster of `nodes` nodes. They suit a local
+    /// network.
     #[must_use]
     pub fn new(cluster: ClusterId, node: NodeId, nodes: u8) -> Self {
         Self {
@@ -99,15 +130,16 @@ impl Config {
         }
     }
 
-    /// What replicas call their cluster among themselves. One that counts other quorums, keeps other
-    /// sessions, or gives the log another meaning, is of another cluster.
+    /// Returns the cluster id for frames between replicas. It mixes `cluster` with `nodes`,
+    /// `sessions` and the version of the log's semantics, so replicas that disagree on any of them
+    /// drop each other's frames.
     #[must_use]
     pub const fn peer_cluster(&self) -> ClusterId {
         let limits = (MEANING as u64) << 40 | (self.nodes as u64) << 32 | self.sessions as u64;
         ClusterId(self.cluster.0 ^ limits.wrapping_mul(0x9e37_79b9_7f4a_7c15))
     }
 
-    /// The longest that anything is waited for at first.
+    /// Returns the longest configured timeout, before any backoff.
     pub(crate) fn patience(&self) -> Span {
         self.election_max
             .max(self.heartbeat)
@@ -115,52 +147,54 @@ impl Config {
             .max(self.batch_delay)
     }
 
-    /// The other nodes, in order.
+    /// Returns the ids of the other nodes, in ascending order.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> + Clone + use<> {
         let me = self.node;
         (0..self.nodes).map(NodeId).filter(move |node| *node != me)
     }
 
-    /// Says what is wrong with the settings, if anything.
+    /// Checks the settings against their limits.
     ///
     /// # Errors
-    /// The first bound that does not hold.
+    /// A description of the first violated limit.
     pub fn validate(&self) -> Result<(), &'static str> {
         let segment = self.segment_bytes as usize;
         match () {
-            () if self.nodes == 0 || self.nodes > 63 => Err("a cluster has 1 to 63 nodes"),
-            () if self.node.0 >= self.nodes => Err("the node is not one of the cluster"),
-            () if self.window == 0 => Err("the window is at least 1"),
+            () if self.nodes == 0 || self.nodes > 63 => Err("`nodes` must be 1 to 63"),
+            () if self.node.0 >= self.nodes => Err("`node` must be below `nodes`"),
+            () if self.window == 0 => Err("`window` must be at least 1"),
             () if self.batch_count == 0 || self.batch_count > 1 << 15 => {
-                Err("a batch has 1 to 32,768 commands")
+                Err("`batch_count` must be 1 to 32,768")
             }
             () if self.election_min.0 == 0 || self.election_max < self.election_min => {
-                Err("the election timeout is an empty range")
+                Err("`election_min` must be above 0 and at most `election_max`")
             }
             () if self.heartbeat.0 == 0 || self.heartbeat.0 > self.election_min.0 / 2 => {
-                Err("the heartbeat is at most half the election timeout")
+                Err("`heartbeat` must be above 0 and at most half of `election_min`")
             }
-            () if self.queue == 0 => Err("the queue has room for 1 command or more"),
-            () if self.backlog == 0 => Err("1 record or more may wait for the disk"),
-            () if self.batch_bytes < 32 => Err("a batch has room for a registration: 32 bytes"),
-            () if self.message_bytes == 0 => Err("a message has room for 1 byte or more"),
-            () if self.retransmit.0 == 0 => Err("the retransmit interval is at least 1 ns"),
+            () if self.queue == 0 => Err("`queue` must be at least 1"),
+            () if self.backlog == 0 => Err("`backlog` must be at least 1"),
+            () if self.batch_bytes < 32 => {
+                Err("`batch_bytes` must be at least 32, to hold a session registration")
+            }
+            () if self.message_bytes == 0 => Err("`message_bytes` must be at least 1"),
+            () if self.retransmit.0 == 0 => Err("`retransmit` must be above 0"),
             () if self.sessions == 0 || self.sessions > 1 << 24 => {
-                Err("1 to 16,777,216 sessions are kept")
+                Err("`sessions` must be 1 to 16,777,216")
             }
             () if !segment.is_multiple_of(8 * SECTOR) || segment == 0 || segment > 1 << 27 => {
-                Err("a segment is a multiple of 4 KiB, at least one and at most 128 MiB")
+                Err("`segment_bytes` must be a positive multiple of 4 KiB, at most 128 MiB")
             }
             () if self.scrub_bytes == 0 || !self.scrub_bytes.is_multiple_of(SECTOR as u32) => {
-                Err("files are read in pieces of whole sectors, of 512 bytes each")
+                Err("`scrub_bytes` must be a positive multiple of 512")
             }
             () if !self.block_bytes.is_power_of_two()
                 || !(SECTOR..=8 * SECTOR).contains(&(self.block_bytes as usize)) =>
             {
-                Err("a block has 512, 1,024, 2,048 or 4,096 bytes")
+                Err("`block_bytes` must be 512, 1,024, 2,048 or 4,096")
             }
             () if self.batch_bytes as usize > (segment / 2).min(1 << 24) => {
-                Err("a batch takes at most half a segment, and at most 16 MiB")
+                Err("`batch_bytes` must be at most 16 MiB and half of `segment_bytes`")
             }
             () => Ok(()),
         }

@@ -1,23 +1,22 @@
-//! Randomness for timeouts: a small generator that is seeded with the entropy of the boot, and from
-//! nothing else.
+//! The RNG for timeouts. Its only seed is the entropy that the host passes at boot.
 
 use std::hash::{Hash, Hasher};
 
 use crate::time::Span;
 
-/// `SplitMix64` (Steele, Lea and Flood, OOPSLA '14). For jitter only; nothing depends on its
-/// strength.
+/// A `SplitMix64` generator (Steele, Lea and Flood, OOPSLA '14). It only adds jitter, so it need
+/// not be cryptographically strong.
 #[derive(Clone, Debug)]
 pub struct Dice(u64);
 
-/// What will be drawn is no part of what a replica knows. Whoever compares replicas by their hashes
-/// gives them ranges of one value, so that nothing rests on it.
+/// Hashes nothing, because the RNG's state is not protocol state. A search that compares replicas
+/// by hash must configure timeout ranges of one value, so that no behaviour depends on the RNG.
 impl Hash for Dice {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 impl Dice {
-    /// A generator for this boot.
+    /// Creates a generator from a boot's entropy.
     #[must_use]
     pub fn new(entropy: [u8; 32]) -> Self {
         let words = entropy.as_chunks::<8>().0;
@@ -26,11 +25,11 @@ impl Dice {
         }))
     }
 
-    /// A span between the two, both included.
+    /// Returns a random duration in `low..=high`.
     pub fn between(&mut self, low: Span, high: Span) -> Span {
         let range = u128::from(high.0.saturating_sub(low.0)) + 1;
         let offset = (u128::from(self.word()) * range) >> 64;
-        Span(low.0 + u64::try_from(offset).expect("an offset below a u64's range"))
+        Span(low.0 + u64::try_from(offset).expect("the offset is below 2^64"))
     }
 
     const fn word(&mut self) -> u64 {

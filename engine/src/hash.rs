@@ -1,21 +1,21 @@
-//! A hasher without a seed, and a hash table with it.
+//! An unseeded hasher, and a hash table that uses it.
 
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 use std::ops::{Deref, DerefMut};
 
 #[expect(
     clippy::disallowed_types,
-    reason = "its hasher has no seed, and whoever shows its order to anybody sorts first"
+    reason = "the hasher is unseeded, and callers sort before order can matter"
 )]
 type Map<K, T> = std::collections::HashMap<K, T, BuildHasherDefault<Words>>;
 
-/// A hash table. Its order means nothing, and differs between replicas of the same state, and between
-/// machines: nothing may follow from it.
+/// A hash table. Its iteration order can differ between machines, and between replicas in the same
+/// state, so no behaviour may depend on that order.
 #[derive(Clone, Debug)]
 pub(crate) struct Table<K, T>(Map<K, T>);
 
 impl<K: Copy + Ord, T> Table<K, T> {
-    /// Everything, in order of the keys.
+    /// Returns all entries, sorted by key.
     pub(crate) fn in_order(&self) -> Vec<(K, &T)> {
         let mut all: Vec<_> = self.iter().map(|(key, value)| (*key, value)).collect();
         all.sort_unstable_by_key(|(key, _)| *key);
@@ -48,8 +48,8 @@ impl<K: Copy + Ord + Hash, T: Hash> Hash for Table<K, T> {
     }
 }
 
-/// Hashes word by word. It does not withstand keys that are chosen to collide: what is in such a table is
-/// bounded.
+/// A hasher that consumes 8 bytes at a time. It does not resist chosen collisions, so every table
+/// that uses it must have a bounded size.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Words(u64);
 
@@ -63,25 +63,27 @@ impl Hasher for Words {
         self.0 = step(self.0, word);
     }
 
-    /// Which variant of an enum it is.
+    /// Hashes an enum's discriminant as one word.
     fn write_isize(&mut self, word: isize) {
         self.write_u64(word as u64);
     }
 
-    /// The upper bits of a product are the good ones, and a table looks at the lowest and the highest.
+    /// Rotates the well-mixed high bits of the product down, because the table uses both the lowest
+    /// and the highest bits.
     fn finish(&self) -> u64 {
         self.0.rotate_left(26)
     }
 }
 
-/// Bytes in a word.
+/// The number of bytes in a word.
 pub(crate) const WORD: usize = 8;
 
-/// Hashes all whole words; says what the bytes are that are left.
+/// Hashes the complete words of `bytes`, starting from the state `start`. Returns the new state,
+/// and the remaining bytes as a little-endian number.
 pub(crate) fn whole_words(start: u64, bytes: &[u8]) -> (u64, u64) {
     let (words, rest) = bytes.as_chunks::<WORD>();
     let last = match bytes.last_chunk::<WORD>() {
-        // Its upper bytes are those that are left.
+        // The remaining bytes are the high bytes of the last 8.
         Some(last) => u64::from_le_bytes(*last).unbounded_shr(64 - 8 * rest.len() as u32),
         None => {
             let bytes = rest.iter().rev();
@@ -92,12 +94,12 @@ pub(crate) fn whole_words(start: u64, bytes: &[u8]) -> (u64, u64) {
     (whole.fold(start, step), last)
 }
 
-/// One step of FNV-1a by words: of the hash, and of the word, it loses nothing.
+/// Mixes one word into the state, in the style of FNV-1a. It is a bijection in each argument.
 pub(crate) const fn step(hash: u64, word: u64) -> u64 {
     (hash.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 
-/// The finalizer of SplitMix64: spreads every bit over all.
+/// The finalizer of SplitMix64, in which every input bit affects every output bit.
 pub(crate) const fn mix(n: u64) -> u64 {
     let n = (n ^ (n >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     let n = (n ^ (n >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);

@@ -1,41 +1,42 @@
-//! The names that the protocol counts with: nodes, ballots, slots, sessions.
+//! The protocol's identifiers: nodes, ballots, slots and sessions.
 //!
-//! Every range in this crate is half-open: `chosen_below` is the first slot that is *not* known to
-//! be chosen.
+//! Every range in this crate is half-open. For example, the commit index `chosen_below` is the
+//! first slot that is *not* known to be chosen.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-/// One member of the cluster. Small and dense, so that a set of them fits in a [`NodeSet`].
+/// A member of the cluster. Ids are consecutive from 0, so that a set of them fits in a
+/// [`NodeSet`]. They are displayed from 1: `NodeId(0)` is `r1`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct NodeId(pub u8);
 
-/// The cluster that a frame or a file belongs to; anything of another cluster is refused.
+/// The cluster that a frame or a file belongs to. A node rejects those of another cluster.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct ClusterId(pub u64);
 
-/// How many times a node has booted on its present disk. Durable before the node says anything.
+/// The number of times that a node has booted on its current disk. It is durable before the node
+/// sends anything.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Incarnation(pub u64);
 
-/// A ballot: totally ordered, and owned by the node that is named in it. `Ballot::ZERO` is below
-/// every real one.
+/// A Paxos ballot, ordered by round and then by node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Ballot {
-    /// The round; the more significant half.
+    /// The round, which is the more significant part.
     pub round: u64,
     /// The only node that may propose at this ballot.
     pub node: NodeId,
 }
 
 impl Ballot {
-    /// Below every ballot that a node can lead.
+    /// The initial promise, which is below every ballot that a node can use.
     pub const ZERO: Self = Self {
         round: 0,
         node: NodeId(0),
     };
 
-    /// The lowest ballot of `node` that is above `self`.
+    /// Returns the ballot of `node` in the round after `self`.
     #[must_use]
     pub const fn next_for(self, node: NodeId) -> Self {
         Self {
@@ -50,39 +51,39 @@ impl Ballot {
 pub struct Slot(pub u64);
 
 impl Slot {
-    /// No log goes so far.
+    /// A slot beyond the end of any log.
     pub const MAX: Self = Self(u64::MAX);
 
-    /// The slot after this one.
+    /// Returns the slot after this one.
     #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0 + 1)
     }
 
-    /// How many slots lie in `earlier..self`; 0 when `earlier` is not earlier.
+    /// Returns the number of slots in `earlier..self`, or 0 if that range is empty.
     #[must_use]
     pub const fn since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
 }
 
-/// The place of a command: its slot, and its index in the batch that the slot carries.
+/// The position of a command in the log: its slot, and its index in that slot's batch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Place {
-    /// The slot that ordered the command.
+    /// The slot that holds the command.
     pub slot: Slot,
-    /// Its index in that slot's batch, from 0.
+    /// The command's index in the batch, from 0.
     pub index: u16,
 }
 
-/// A client's session: the place of its registration in the log, so it is never reused (RIFL, SOSP
-/// '15).
+/// Identifies a client's session. The id is derived from the registration's position in the log, so
+/// it is never reused (RIFL, SOSP '15).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct SessionId(pub u64);
 
 impl SessionId {
-    /// The session that a registration at `place` opens. Never 0, which stands for "no session
-    /// yet".
+    /// Returns the id of the session that a registration at `place` opens. It is never 0, which
+    /// means "no session".
     #[must_use]
     pub const fn at(place: Place) -> Self {
         Self(((place.slot.0 + 1) << 16) | place.index as u64)
@@ -93,40 +94,43 @@ impl SessionId {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Sequence(pub u64);
 
-/// Where a reply goes: the host's name for a client's connection. Another one in the same boot has another
-/// name, or it is sent what the first one still waited for.
+/// The host's identifier for a client connection, to which replies are addressed.
+///
+/// The host must not reuse an address within one boot, or the new client may receive replies that
+/// were meant for the old one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct ClientAddr(pub u64);
 
-/// Where a request for a session came in: only there somebody waits for it. A nonce says nothing of
-/// that, since clients choose it.
+/// The connection on which a session registration arrived, and where its client waits for the
+/// reply. The nonce alone cannot identify the client, because clients choose their nonces.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Origin {
-    /// The node that proposed it.
+    /// The node that proposed the registration.
     pub node: NodeId,
-    /// The boot in which it did.
+    /// That node's incarnation at the time.
     pub incarnation: Incarnation,
-    /// Whom it answers.
+    /// The client's connection to that node.
     pub client: ClientAddr,
 }
 
-/// A position in this node's own log of records, counted in records since boot; durability is
-/// granted up to one.
+/// A log sequence number: the position of a record among those that this node has appended since
+/// its boot, from 1. Durability is reported as the highest durable number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Lsn(pub u64);
 
-/// Where a record lies is no part of what a replica knows. Whoever compares replicas by their hashes
-/// compares their logs beside them, which say it.
+/// Hashes nothing, because a record's position is not protocol state. A search that compares
+/// replicas by hash must compare their logs as well.
 impl Hash for Lsn {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
-/// A set of nodes with ids below 64: tallies hold one, so a message that comes twice counts once.
+/// A set of nodes with ids below 64. Quorums are counted in such a set, so a duplicate message
+/// counts once.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct NodeSet(pub u64);
 
 impl NodeSet {
-    /// Adds a node; says whether it was new.
+    /// Adds a node, and returns whether it was absent.
     pub const fn insert(&mut self, node: NodeId) -> bool {
         let bit = 1u64 << node.0;
         let new = self.0 & bit == 0;
@@ -140,7 +144,7 @@ impl NodeSet {
         self.0 & (1 << node.0) != 0
     }
 
-    /// How many nodes the set holds.
+    /// Returns the number of nodes in the set.
     #[must_use]
     pub const fn len(self) -> usize {
         self.0.count_ones() as usize
@@ -152,7 +156,7 @@ impl NodeSet {
         self.0 == 0
     }
 
-    /// The members, in order.
+    /// Returns the members in ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
         (0..64u8)
             .map(NodeId)
@@ -188,7 +192,7 @@ impl fmt::Display for Ballot {
     }
 }
 
-/// As people write it: a node's number counts from 0, and its name from 1.
+/// The same as `Display`, which numbers nodes from 1.
 impl fmt::Debug for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)

@@ -1,8 +1,13 @@
-//! The port of a [`Node`](crate::node::Node): bytes and files in, bytes and files out. Whoever
-//! hosts a node implements the other side.
+//! The inputs and outputs of a [`Node`](crate::node::Node), which are its whole interface to the
+//! host.
 //!
-//! # A host
-//! This is `examples/host.rs`: nodes on real files and sockets.
+//! The host passes each [`Input`] to [`Node::step`](crate::node::Node::step), and performs each
+//! [`Output`]. The network may lose, duplicate, reorder or corrupt frames. [`synod_port::files`]
+//! defines the disk operations and their guarantees.
+//!
+//! # Example
+//!
+//! This is `examples/host.rs`, which runs three nodes on real files and sockets.
 //!
 #![doc = concat!("```\n", include_str!("../examples/host.rs"), "```")]
 
@@ -11,130 +16,152 @@ use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, OpId};
 use crate::codec::Malformed;
 use crate::ids::{ClientAddr, NodeId, Slot};
 
-/// What happens to a node.
+/// An event that the host passes to [`Node::step`](crate::node::Node::step).
 #[derive(Debug)]
 pub enum Input<'a> {
-    /// The process has started. Always the first input of a boot.
+    /// The process has started. This must be the first input; the node then recovers its files.
     Boot {
-        /// Randomness for this boot; the only one that the node ever gets.
+        /// The seed for election timeouts, and the node's only source of randomness. It should
+        /// differ between nodes and between boots, and need not be secret.
         entropy: [u8; 32],
     },
-    /// Bytes that claim to come from a peer.
+    /// A frame has arrived from a peer.
     Message {
-        /// The peer at the other end of the connection.
+        /// The peer at the other end of the connection. The node drops a frame that names another
+        /// sender.
         from: NodeId,
-        /// A frame, perhaps damaged.
+        /// One whole frame. The node verifies its checksum.
         bytes: &'a [u8],
     },
-    /// Bytes from a client.
+    /// A frame has arrived from a client.
     Request {
-        /// Where a reply goes.
+        /// The address that the host will find in the [`Output::Reply`].
         from: ClientAddr,
-        /// A frame, perhaps damaged.
+        /// One whole frame. The node verifies its checksum.
         bytes: &'a [u8],
     },
-    /// An operator wants this node to lead.
+    /// An operator asks this node to become the leader. Ignored before [`Output::Ready`], and if
+    /// the node already leads or campaigns.
     Campaign,
-    /// An operator wants a snapshot now, unless one is on its way to the disk.
+    /// An operator asks for a snapshot. Ignored before [`Output::Ready`], during a repair, while
+    /// another snapshot is being written, and if nothing was applied since the last one.
     Snapshot,
-    /// The deadline that the node asked for has been reached. The next may have been reached as well, while there
-    /// is much to do; whatever else has come goes in between.
+    /// The time from [`Node::deadline`](crate::node::Node::deadline) has been reached. Passing this
+    /// input early is harmless.
+    ///
+    /// A node with much work, such as serialising a large snapshot, may return a next deadline that
+    /// has already passed. The host should deliver other pending inputs in between.
     Deadline,
-    /// A disk operation has ended. The host drops completions that an earlier boot asked for.
+    /// A disk operation has completed. The host passes exactly one for each [`Output::Disk`], in
+    /// any order, and discards the completions of an earlier boot.
     Disk {
-        /// Which one.
+        /// The id from the [`Output::Disk`].
         op: OpId,
-        /// How.
+        /// The operation's result.
         result: Result<DiskOk, DiskError>,
     },
 }
 
-/// What a node wants done. In order of a step's effects; a host may lose all from any point on by
-/// being killed there.
+/// An action that the host must perform for a node.
+///
+/// The host starts the outputs of a step in order. A crash may lose any suffix of them without
+/// harming safety.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
-    /// Send a frame to a peer.
+    /// Send a frame to a peer. Delivery is best effort, since the node retransmits.
     Send {
         /// The peer.
         to: NodeId,
         /// The frame.
         bytes: Bytes,
     },
-    /// Send a frame to a client.
+    /// Send a frame to a client. Delivery is best effort, since clients retry.
     Reply {
-        /// The client.
+        /// The address from the client's [`Input::Request`].
         to: ClientAddr,
         /// The frame.
         bytes: Bytes,
     },
-    /// Do something to the disk.
+    /// Start a disk operation, and pass its result back as [`Input::Disk`].
     Disk {
-        /// Comes back with the completion.
+        /// The id to pass back with the result.
         op: OpId,
-        /// What to do.
+        /// The operation.
         what: DiskOp,
     },
-    /// Recovery is over; the node takes part.
+    /// Recovery has finished, and the node now handles frames. Emitted once per boot.
     Ready,
-    /// The node stops, for good: it will not step again in this boot.
+    /// The node has stopped, and ignores all further inputs. The host should report the reason and
+    /// drop the node.
     Halt(Halt),
 }
 
-/// Why a node stopped by its own will.
+/// The reason why a node stopped itself.
+///
+/// In a cluster of three or more nodes, `LogDamaged` and `SnapshotLost` start a repair instead of a
+/// halt. See [`Node::repairs`](crate::node::Node::repairs).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Halt {
-    /// No intact copy of the promise: what this acceptor has promised cannot be known.
-    #[error("no intact copy of the promise is left")]
+    /// Both copies of the promise are corrupt or missing. The node cannot know which ballots it has
+    /// promised, so it can never rejoin safely.
+    #[error("both copies of the promise are corrupt or missing")]
     PromiseLost,
-    /// A synced part of the log is damaged: what this acceptor has voted for cannot be known.
-    #[error("the log is damaged at segment {segment}, sector {sector}")]
+    /// A synced part of the log is corrupt or missing, so the node may have lost accepts.
+    #[error("the log is corrupt at segment {segment}, sector {sector}")]
     LogDamaged {
         /// The segment's number.
         segment: u64,
-        /// The first bad sector.
+        /// The index of the first invalid sector in the segment. 0 means the header or the whole
+        /// file.
         sector: u32,
     },
-    /// The log was cut behind a snapshot, and no snapshot is whole.
-    #[error("no intact snapshot is left, and the log begins behind one")]
+    /// The log depends on a snapshot that is corrupt or missing.
+    #[error("the snapshot that the log continues from is corrupt or missing")]
     SnapshotLost,
-    /// The state machine does not read what one wrote, here or at a peer.
-    #[error("the state machine does not read a snapshot: was that written by another version?")]
+    /// An intact snapshot, from this node or a peer, does not decode. Most likely
+    /// [`StateMachine::load`](crate::state_machine::StateMachine::load) rejected the format of
+    /// another version.
+    #[error("the state machine cannot load a snapshot; another version may have written it")]
     SnapshotForeign,
-    /// The files belong to another cluster or node, or this version cannot decode a file, a log record or a
-    /// committed command. [`Node::unsupported`](crate::node::Node::unsupported) locates a record or command.
+    /// The files belong to another cluster or node, or this version cannot decode a file, a log
+    /// record or a committed command. [`Node::unsupported`](crate::node::Node::unsupported) locates
+    /// such a record or command.
     #[error(
         "the data belongs to another cluster or node, or has a format, record or command that is unknown to \
          this version"
     )]
     Foreign,
-    /// The log says that this slot is chosen, and not with what.
-    #[error("slot {0} is chosen, and the log does not say with what")]
+    /// The log marks this slot as committed, but holds no value for it.
+    #[error("the log marks slot {0} as committed, but holds no value for it")]
     SlotMissing(Slot),
-    /// The files were written in a cluster of another size, or one that keeps other numbers of sessions:
-    /// quorums, and which commands of the log are done, would change under what is agreed on.
+    /// The files were written with another [`nodes`](crate::config::Config::nodes) or
+    /// [`sessions`](crate::config::Config::sessions) setting. Continuing would change the quorums,
+    /// or which committed commands execute. Restore the settings in the fields.
     #[error(
-        "the files are of a cluster of {nodes} nodes that keeps {sessions} sessions, and the configuration \
-         says otherwise"
+        "the files were written with nodes = {nodes} and sessions = {sessions}, but the \
+         configuration differs"
     )]
     Reconfigured {
-        /// How many nodes the cluster has.
+        /// The number of nodes that the files record.
         nodes: u8,
-        /// How many sessions it keeps.
+        /// The session limit that the files record.
         sessions: u32,
     },
-    /// The disk failed again and again while recovering.
-    #[error("the disk cannot be read")]
+    /// Reads kept failing during recovery. No data was discarded, so the node can boot again once
+    /// the disk works.
+    #[error("disk reads kept failing during recovery")]
     Unreadable,
-    /// A peer has another value for a slot that is chosen here: one of the two applied what was never
-    /// agreed on, and nobody can say which. It halts at each boot from then on.
+    /// A peer reported another value for a slot that this node has committed. Agreement is
+    /// violated, and neither node can tell which value is right. The node writes a `halt-` file,
+    /// and halts at every boot until an operator removes that file.
     #[error("two values are chosen in slot {0}")]
     TwoValuesChosen(Slot),
 }
 
 /// Intact data that this version cannot decode, most likely because a newer version wrote it.
 ///
-/// Skipping such data would make replicas diverge, and repairing it would destroy it. The node halts with
-/// [`Halt::Foreign`] and leaves the data in place for a version that knows it.
+/// Skipping such data would make replicas diverge, and repairing it would destroy it. The node
+/// halts with [`Halt::Foreign`] and leaves the data in place for a version that knows it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Unsupported {
@@ -163,13 +190,15 @@ pub enum Unsupported {
     },
 }
 
-/// Who takes the outputs of a step, in their order: a vector, or a host's own queues.
+/// Receives the outputs of a step. A host can use [`Outputs`], or implement this trait to route the
+/// outputs directly into its own queues.
 pub trait Sink {
-    /// Takes the next one.
+    /// Receives one output. [`Node::step`](crate::node::Node::step) calls this for each output, in
+    /// order.
     fn push(&mut self, output: Output);
 }
 
-/// The outputs of one step, reused from step to step.
+/// A [`Sink`] that collects the outputs. The host drains it after each step and can reuse it.
 pub type Outputs = Vec<Output>;
 
 impl Sink for Outputs {

@@ -1,9 +1,10 @@
-//! A key-value store to replicate: get, put, append, compare-and-set, delete.
+//! A key-value state machine with get, put, append, compare-and-set and delete.
 //!
-//! Cloning it copies a pointer for each few dozen keys; a copy is made of the part that one of two
-//! changes. Its digest is kept up to date, so that asking for it costs nothing. Keys are at most
-//! 65,535 bytes. An operation that does not decode, and an append that would make a value longer
-//! than [`VALUE_MAX`], is answered [`Returned::Malformed`] and changes nothing.
+//! A clone copies one pointer for every few dozen keys, and shares the entries until either side
+//! changes them. The digest is maintained incrementally, so reading it takes constant time.
+//!
+//! A key has at most 65,535 bytes. An operation that does not decode, or an append that would make
+//! a value longer than [`VALUE_MAX`], returns [`Returned::Malformed`] and changes nothing.
 
 mod entry;
 mod parts;
@@ -16,41 +17,41 @@ use parts::Parts;
 use crate::ids::Place;
 use crate::state_machine::StateMachine;
 
-/// No append makes a value longer than so many bytes.
+/// The maximum length in bytes to which an append can grow a value: 16 MiB.
 pub const VALUE_MAX: usize = 16 << 20;
 
 /// An operation on one key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Operation<'a> {
-    /// Read the value.
+    /// Reads the value.
     Get {
         /// The key.
         key: &'a [u8],
     },
-    /// Set the value.
+    /// Sets the value.
     Put {
         /// The key.
         key: &'a [u8],
         /// The value.
         value: &'a [u8],
     },
-    /// Append to the value; an absent one counts as empty.
+    /// Appends to the value. An absent value counts as empty.
     Append {
         /// The key.
         key: &'a [u8],
-        /// What is appended.
+        /// The bytes to append.
         suffix: &'a [u8],
     },
-    /// Set the value to `new` if it is `expected` (none: absent).
+    /// Sets the value to `new` if it equals `expected`.
     CompareAndSet {
         /// The key.
         key: &'a [u8],
-        /// What must be there.
+        /// The required current value, or `None` if the key must be absent.
         expected: Option<&'a [u8]>,
         /// The value to set.
         new: &'a [u8],
     },
-    /// Make the key absent.
+    /// Removes the key.
     Delete {
         /// The key.
         key: &'a [u8],
@@ -65,11 +66,12 @@ const SET_IF_ABSENT: u8 = 5;
 const DELETE: u8 = 6;
 
 impl<'a> Operation<'a> {
-    /// Appends the operation's bytes: kind (u8), length of the key (u16), key, for a compare with a
-    /// value its length (u32) and itself, then the rest is the value.
+    /// Appends the encoded operation to `out`: the kind (u8), the key's length (u16), the key, and
+    /// the value or suffix. A compare-and-set that expects a value has that value's length (u32)
+    /// and bytes after the key.
     ///
     /// # Panics
-    /// On a key of more than 65,535 bytes or an expected value of more than 4 GiB.
+    /// If the key is longer than 65,535 bytes, or the expected value is 4 GiB or longer.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let (kind, key, rest) = match *self {
             Self::Get { key } => (GET, key, [].as_slice()),
@@ -109,7 +111,7 @@ impl<'a> Operation<'a> {
         out.extend_from_slice(rest);
     }
 
-    /// Reads an operation; none when the bytes are not one.
+    /// Decodes an operation. Returns `None` if the bytes are invalid.
     #[must_use]
     pub fn decode(bytes: &'a [u8]) -> Option<Self> {
         let (kind, rest) = bytes.split_first()?;
@@ -140,21 +142,21 @@ impl<'a> Operation<'a> {
     }
 }
 
-/// What an operation returned.
+/// The result of an [`Operation`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Returned<'a> {
-    /// Done; nothing to tell.
+    /// A put, append, compare-and-set or delete succeeded.
     Done,
-    /// A get's value; none: absent.
+    /// The value that a get found, or `None` if the key is absent.
     Value(Option<&'a [u8]>),
-    /// A compare-and-set found this instead; none: absent.
+    /// A compare-and-set failed. Holds the current value, or `None` if the key is absent.
     Mismatch(Option<&'a [u8]>),
-    /// The operation makes no sense, and nothing was done.
+    /// The operation is invalid and had no effect.
     Malformed,
 }
 
 impl<'a> Returned<'a> {
-    /// Appends the result's bytes: kind (u8), then the rest is the value.
+    /// Appends the encoded result to `out`: the kind (u8), and then the value, if any.
     pub fn encode(&self, out: &mut Vec<u8>) {
         let (kind, value) = match *self {
             Self::Done => (1, [].as_slice()),
@@ -168,7 +170,7 @@ impl<'a> Returned<'a> {
         out.extend_from_slice(value);
     }
 
-    /// Reads a result; none when the bytes are not one.
+    /// Decodes a result. Returns `None` if the bytes are invalid.
     #[must_use]
     pub const fn decode(bytes: &'a [u8]) -> Option<Self> {
         match bytes {
@@ -183,11 +185,11 @@ impl<'a> Returned<'a> {
     }
 }
 
-/// The store.
+/// An in-memory key-value store that implements [`StateMachine`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyValue {
     entries: Parts,
-    /// The sum of the entries' hashes: it does not depend on the order in which they came.
+    /// The wrapping sum of the entries' hashes, which does not depend on insertion order.
     digest: u64,
 }
 
@@ -199,7 +201,7 @@ impl Hash for KeyValue {
 }
 
 impl KeyValue {
-    /// An empty store.
+    /// Creates an empty store.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -213,7 +215,8 @@ impl KeyValue {
         self.splice(key, 0, value);
     }
 
-    /// Keeps so many bytes of a key's value, none or all, and puts these behind them.
+    /// Keeps the first `kept` bytes of a key's value, and appends `suffix`. `kept` must be 0 or the
+    /// value's length.
     fn splice(&mut self, key: &[u8], kept: usize, suffix: &[u8]) {
         let hash = hash(key);
         let entry = self.entries.entry(hash, key);
@@ -264,8 +267,8 @@ impl StateMachine for KeyValue {
         self.digest
     }
 
-    /// For each key, in order of its hash and then of itself: its length (u16), itself, the value's length
-    /// (u32), the value.
+    /// Writes each entry as the key's length (u16), the key, the value's length (u32) and the
+    /// value. Entries are sorted by the key's hash and then by the key.
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool {
         let number = usize::try_from(piece).unwrap_or(usize::MAX);
         for (key, value) in self.entries.part(number).iter().map(Entry::pair) {
@@ -308,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn operations_do_what_they_say() {
+    fn operations_return_the_documented_results() {
         let mut store = KeyValue::new();
         let key = b"x".as_slice();
         let mut check = |operation, returned| {
@@ -358,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_answered_and_changes_nothing() {
+    fn malformed_operation_returns_an_error_and_changes_nothing() {
         let mut store = KeyValue::new();
         let mut result = Vec::new();
         store.apply(Place::default(), &[PUT, 9, 0, b'x'], &mut result);
@@ -367,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_those_of_other_builds() {
+    fn digests_are_stable_across_builds() {
         let key = b"key-00000012".as_slice();
         assert_eq!(hash(key), 0x08b7_197c_c6d2_3008);
         let mut store = KeyValue::new();
@@ -378,7 +381,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_goes_its_own_way() {
+    fn clones_are_independent() {
         let mut store = KeyValue::new();
         apply(
             &mut store,
@@ -402,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn no_value_grows_for_ever() {
+    fn append_beyond_the_size_limit_is_rejected() {
         let (mut store, mut result) = (KeyValue::new(), Vec::new());
         let append = |suffix: &[u8]| {
             let mut bytes = Vec::new();
@@ -419,7 +422,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn equal_states_have_equal_digests_whatever_led_to_them(
+        fn digest_is_independent_of_history(
             steps in prop::collection::vec((0u8..4, 0u8..3, any::<u8>()), 0..60),
         ) {
             let mut store = KeyValue::new();
@@ -442,7 +445,7 @@ mod tests {
         }
 
         #[test]
-        fn equal_states_write_equal_bytes_wherever_they_are_cut(
+        fn saved_bytes_are_independent_of_insertion_order(
             keys in prop::collection::btree_set(any::<u16>(), 0..400),
         ) {
             let of = |keys: &mut dyn Iterator<Item = &u16>| {
@@ -462,7 +465,7 @@ mod tests {
         }
 
         #[test]
-        fn any_bytes_are_answered(bytes in prop::collection::vec(any::<u8>(), 0..20)) {
+        fn arbitrary_bytes_produce_a_valid_result(bytes in prop::collection::vec(any::<u8>(), 0..20)) {
             let mut result = Vec::new();
             KeyValue::new().apply(Place::default(), &bytes, &mut result);
             prop_assert!(Returned::decode(&result).is_some());

@@ -1,194 +1,197 @@
-//! What replicas say to each other, and what clients and a replica say to each other. Bytes are the
-//! codec's business.
+//! Messages between replicas, and the requests and replies of clients. The [`codec`](crate::codec)
+//! module encodes them.
 
 use synod_port::files::Bytes;
 
 use crate::command::Value;
 use crate::ids::{Ballot, Place, Sequence, SessionId, Slot};
 
-/// A message between replicas. The sender's id and incarnation are in the frame around it.
+/// A message between replicas. The enclosing frame carries the sender's id and incarnation.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Message {
-    /// "Would you promise this ballot?", asked before a campaign so that a node that cannot win
-    /// disturbs nobody (Raft thesis 9.6, pre-vote).
+    /// A pre-vote request: asks whether the receiver would promise a ballot. It precedes phase 1,
+    /// so that a node that cannot win does not disrupt the leader (Raft thesis 9.6).
     Canvass {
-        /// The ballot that the sender would lead.
+        /// The ballot that the sender would use.
         ballot: Ballot,
     },
-    /// The answer to a canvass.
+    /// The reply to a pre-vote request.
     CanvassReply {
-        /// The ballot that was asked for.
+        /// The ballot of the request.
         ballot: Ballot,
-        /// The answerer hears no leader and has promised nothing as high.
+        /// Whether the sender hears from no leader and has promised only lower ballots.
         granted: bool,
-        /// The highest ballot that the answerer has promised.
+        /// The highest ballot that the sender has promised.
         promised: Ballot,
-        /// The answerer knows all slots below to be chosen. Whoever asks hears no leader, who would say so.
+        /// The sender's commit index. The requester has no leader from which to learn it.
         chosen_below: Slot,
     },
     /// Phase 1a.
     Prepare {
-        /// The ballot.
+        /// The candidate's ballot.
         ballot: Ballot,
-        /// Votes are wanted from this slot on.
+        /// The first slot for which the receiver must report its accepts.
         from: Slot,
     },
-    /// Phase 1b: a promise, with one page of the votes from the asked slot on.
+    /// Phase 1b: a promise, with one page of the sender's accepts.
     Promise {
         /// The ballot that was promised.
         ballot: Ballot,
-        /// The first slot of this page: the `from` of the prepare that it answers.
+        /// The first slot of this page, which is the `from` of the prepare.
         from: Slot,
-        /// The votes of this page, in slot order.
+        /// The accepts of this page, in slot order.
         votes: Vec<Vote>,
-        /// Where the next page starts, or none when this one is the last: there is no vote at or
-        /// beyond the page's end.
+        /// The first slot of the next page, or `None` if the sender has no further accepts.
         next: Option<Slot>,
-        /// All slots below are chosen, as far as the promiser knows.
+        /// The sender's commit index: it knows all slots below to be chosen.
         chosen_below: Slot,
     },
     /// Phase 2a for one slot.
     Accept {
-        /// The ballot.
+        /// The leader's ballot.
         ballot: Ballot,
         /// The slot.
         slot: Slot,
-        /// The value.
+        /// The proposed value.
         value: Value,
-        /// All slots below are chosen.
+        /// The leader's commit index: all slots below are chosen.
         chosen_below: Slot,
     },
-    /// Phase 2b: votes at this ballot that are durable at the sender.
+    /// Phase 2b: the sender has durably accepted these slots at this ballot.
     Accepted {
-        /// The ballot.
+        /// The leader's ballot.
         ballot: Ballot,
         /// The slots, in increasing order.
         slots: Vec<Slot>,
     },
-    /// A prepare or an accept was refused.
+    /// The sender refused a prepare or an accept.
     Reject {
         /// The ballot that was refused.
         ballot: Ballot,
-        /// The higher one that was promised.
+        /// The higher ballot that the sender has promised.
         promised: Ballot,
     },
-    /// The leader is alive, and this is what is chosen.
+    /// The leader's periodic message, which keeps its followers and carries its commit index.
     Heartbeat {
         /// The leader's ballot.
         ballot: Ballot,
-        /// Counts the leader's confirmation rounds, from 1.
+        /// The number of the leader's confirmation round, from 1.
         round: u64,
-        /// All slots below are chosen.
+        /// The leader's commit index: all slots below are chosen.
         chosen_below: Slot,
-        /// Where what phase 1 of this leadership was told of ends: from here on nothing was chosen
-        /// below its ballot. Who [repairs](crate::recovered::Recovered::lost) itself waits for that.
+        /// The end of the slots that this leader's phase 1 recovered. No slot from here on was
+        /// chosen at a lower ballot. A replica under [repair](crate::recovered::Recovered::lost)
+        /// must learn all slots below.
         reported_below: Slot,
     },
-    /// The answer to a heartbeat, or to values behind which heartbeats are late: the sender still follows that ballot.
+    /// Confirms that the sender still follows a leader. It answers a heartbeat, or accepts behind
+    /// which the heartbeats are delayed.
     HeartbeatReply {
-        /// The ballot.
+        /// The leader's ballot.
         ballot: Ballot,
-        /// The round that is answered; 0 for none.
+        /// The round of the heartbeat, or 0 if this answers no heartbeat.
         round: u64,
-        /// All slots below are chosen and known to the sender.
+        /// The sender's commit index: it has the chosen values of all slots below.
         chosen_below: Slot,
     },
-    /// The sender led at this ballot and does so no more. A hint that saves its followers their
-    /// patience; nothing rests on it.
+    /// The sender has stepped down as leader, so its followers need not wait for their election
+    /// timeout. Safety does not depend on this hint.
     Resign {
-        /// The ballot.
+        /// The ballot at which the sender led.
         ballot: Ballot,
     },
-    /// "Send me chosen values from this slot on."
+    /// Requests chosen values.
     CatchUp {
         /// The first slot that the sender lacks.
         from: Slot,
     },
-    /// Chosen values, contiguous from `from`.
+    /// The chosen values of consecutive slots.
     CatchUpReply {
         /// The slot of the first value.
         from: Slot,
         /// The values.
         values: Vec<Value>,
-        /// All slots below are chosen, as far as the answerer knows.
+        /// The sender's commit index: it knows all slots below to be chosen.
         chosen_below: Slot,
     },
-    /// "Send me the snapshot of all slots below this one, from this byte on."
+    /// Requests the next chunk of a snapshot.
     FetchSnapshot {
-        /// The first slot that is not in it.
+        /// The first slot that is not in the snapshot.
         below: Slot,
-        /// Where to go on, in bytes.
+        /// The byte offset of the chunk.
         at: u64,
     },
-    /// A part of a snapshot. It answers whoever asks for slots, or for votes in them, that the sender
-    /// has forgotten.
+    /// A chunk of a snapshot. It also answers a catch-up request or a prepare for slots that the
+    /// sender has compacted.
     SnapshotPart {
-        /// The first slot that is not in it.
+        /// The first slot that is not in the snapshot.
         below: Slot,
-        /// How long the whole is, in bytes.
+        /// The length of the whole snapshot, in bytes.
         length: u64,
-        /// The CRC-32C of the whole.
+        /// The CRC-32C of the whole snapshot.
         sum: u32,
-        /// Where this part begins, in bytes.
+        /// The byte offset of this chunk.
         at: u64,
-        /// The part.
+        /// The chunk.
         bytes: Bytes,
     },
 }
 
-/// What one acceptor says of one slot in a promise.
+/// An acceptor's latest accept for one slot, as reported in a promise.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Vote {
     /// The slot.
     pub slot: Slot,
-    /// The ballot at which the value was voted for.
+    /// The ballot at which the value was accepted.
     pub ballot: Ballot,
     /// The value.
     pub value: Value,
-    /// The answerer knows that this value is chosen.
+    /// Whether the acceptor knows that this value is chosen.
     pub chosen: bool,
 }
 
-/// A request of a client.
+/// A request from a client. Only the leader serves requests. A client retries until it gets a
+/// reply.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
-    /// Open a session.
+    /// Opens a session, which [`Apply`](Self::Apply) requires.
     Register {
-        /// Echoed in the reply. Whoever asks again by the same connection with the same one gets the same
-        /// session, as long as it was not used: for a second session take another nonce.
+        /// Echoed in the reply. A retry with the same nonce on the same connection gets the same
+        /// session, as long as that session is unused. Use a new nonce for each session.
         nonce: u64,
     },
-    /// Apply an operation exactly once.
+    /// Applies an operation exactly once, however often the request is retried.
     Apply {
-        /// The session.
+        /// The session from [`Outcome::Registered`].
         session: SessionId,
-        /// Its number in the session.
+        /// The request's number in the session. A retry uses the same number.
         sequence: Sequence,
-        /// All requests of the session below this one are answered.
+        /// The client has received the replies to all requests below this number, so the replicas
+        /// may discard them.
         answered_below: Sequence,
-        /// The operation.
+        /// The operation, in the state machine's encoding.
         operation: Bytes,
     },
-    /// Read without a trace in the log; linearizable, by a confirmation round of the leader (Raft
-    /// thesis 6.4).
+    /// Performs a linearizable read without writing to the log. The leader first confirms its
+    /// leadership with a round of heartbeats (Raft thesis 6.4).
     Read {
         /// Echoed in the reply.
         nonce: u64,
-        /// The read-only operation.
+        /// The read-only operation, in the state machine's encoding.
         operation: Bytes,
     },
 }
 
-/// An answer to a client.
+/// A reply to a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Reply {
-    /// The request that this answers.
+    /// The request that this reply answers.
     pub to: RequestId,
-    /// The answer.
+    /// The result of the request.
     pub outcome: Outcome,
 }
 
-/// Which request an answer belongs to.
+/// Identifies the request that a reply answers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum RequestId {
     /// A registration or a read, by the client's nonce.
@@ -197,38 +200,42 @@ pub enum RequestId {
     Numbered(SessionId, Sequence),
 }
 
-/// How a request ended. `NotLeader`, `Busy` and `TooLarge` are refusals by this replica now: it was not
-/// proposed for *this* attempt.
+/// The result of a request.
+///
+/// `NotLeader`, `Busy` and `TooLarge` mean that *this* attempt was not proposed. An earlier attempt
+/// of the same request may still take effect.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
     /// The session is open.
     Registered(SessionId),
-    /// The operation was applied at this place, now or at an earlier attempt.
+    /// The operation was applied, by this attempt or an earlier one.
     Done {
-        /// Where.
+        /// The operation's position in the log.
         place: Place,
         /// The state machine's result.
         result: Bytes,
     },
-    /// The state as of all slots below this one gave this result.
+    /// The result of a read.
     Read {
-        /// The first slot that the read does not see.
+        /// The read saw the state after all slots below this one.
         below: Slot,
         /// The state machine's result.
         result: Bytes,
     },
-    /// This replica does not lead; perhaps that one does.
+    /// This replica is not the leader. The client should try another.
     NotLeader {
         /// The leader that this replica follows, if any.
         hint: Option<crate::ids::NodeId>,
     },
-    /// The pipeline is full; try again later.
+    /// The leader cannot take the request now. The client should retry later.
     Busy,
     /// The request does not fit in a slot.
     TooLarge,
-    /// The session was evicted, or the reply that is asked for was acknowledged before and is
-    /// forgotten, or the client has acknowledged none of the 256 replies, or 16 MiB of results, that a
-    /// session keeps. This attempt did nothing, proposed or not; whether another one did, or will, is not
-    /// known: it never says that the operation did not happen.
+    /// The session cannot serve the request. Either the session was evicted, or the client has
+    /// already acknowledged this reply, or the session has reached its limit of 256 unacknowledged
+    /// replies or 16 MiB of results.
+    ///
+    /// This attempt had no effect, whether or not it was proposed. Another attempt may have taken
+    /// effect or may still do so, so the operation's outcome is unknown.
     SessionGone,
 }

@@ -1,9 +1,4 @@
-//! A replica that speaks bytes and files: codec, checksums and log layout outside, a [`Replica`]
-//! inside.
-//!
-//! A node lives for one boot: it is made, stepped with [`Input::Boot`], and thrown away when its
-//! process ends. It never blocks, and it says nothing to anybody before its files are recovered and
-//! its incarnation is durable. What comes from outside and makes no sense is dropped and counted.
+//! [`Node`], the type that a host runs: a [`Replica`] together with its wire format and its files.
 
 use synod_port::files::FileName;
 
@@ -27,38 +22,54 @@ use crate::state_machine::StateMachine;
 use crate::time::{Mono, Now, earlier};
 use halting::Halting;
 
-/// Frames that were dropped, by reason.
+/// The number of frames that a node has dropped in this boot, by reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Drops {
-    /// They came before recovery was over.
+    /// Frames that arrived before recovery had finished.
     pub early: u64,
-    /// They do not decode.
+    /// Frames that failed their checksum, did not decode, or held a value too large for the log.
     pub malformed: u64,
-    /// They are of another cluster or class, or name a sender that is not at the other end.
+    /// Frames of another cluster or class, or whose sender is not the peer that the host named.
     pub misdirected: u64,
-    /// Their sender has booted again since.
+    /// Frames from an earlier incarnation of a peer that has since restarted.
     pub stale: u64,
-    /// No peer that keeps to the protocol says so.
+    /// Well-formed messages that no correct peer can send, such as a prepare with another node's
+    /// ballot.
     pub incredible: u64,
 }
 
-/// A replica with its files. Cloning it forks it; buffers are shared.
+/// One replica for the duration of one boot, that is, from a process start to its exit.
+///
+/// A host uses a node as follows:
+///
+/// 1. Before the replica's first boot only, it writes the files from [`format`](Self::format) and
+///    makes them durable.
+/// 2. At each boot it calls [`new`](Self::new), and then [`step`](Self::step) with [`Input::Boot`].
+/// 3. It calls `step` for each frame and disk completion, and with [`Input::Deadline`] once the
+///    time from [`deadline`](Self::deadline) is reached. It performs the outputs of each step.
+/// 4. It drops the node after [`Output::Halt`] or at any other time. No shutdown is needed.
+///
+/// A node never blocks. It sends nothing until it has recovered its files and made its new
+/// incarnation durable. It drops invalid frames and counts them in [`Drops`].
+///
+/// `M` is the replicated state machine. `P` is the [`Probe`] for tests; production code uses `()`.
+/// A clone is an independent node in the same state, and shares the immutable buffers.
 #[derive(Clone, Debug)]
 pub struct Node<M: StateMachine, P: Probe> {
     config: Config,
-    /// What the replica is made of, until recovery is over.
+    /// The state machine and the probe, until recovery has finished and the replica takes them.
     parts: Option<(M, P)>,
     replica: Option<Replica<M, P>>,
-    /// None before the boot.
+    /// `None` until [`Input::Boot`].
     store: Option<Store>,
     halted: bool,
-    /// It halts once this is durable.
+    /// Set while the node writes the `halt-` file, after which it halts.
     halting: Option<Halting>,
-    /// What was found damaged at the boot, if votes may be lost with it.
+    /// The corruption that recovery found, if accepts may have been lost with it.
     damage: Option<Halt>,
     entropy: [u8; 32],
     incarnation: Incarnation,
-    /// The highest incarnation heard of each node in this boot.
+    /// The highest incarnation received from each node in this boot.
     heard: Vec<Incarnation>,
     ops: Ops,
     drops: Drops,
@@ -68,15 +79,14 @@ pub struct Node<M: StateMachine, P: Probe> {
 }
 
 impl<M: StateMachine, P: Probe> Node<M, P> {
-    /// A node that has not booted yet; `machine` is the empty state. The configuration is
-    /// [valid](Config::validate).
+    /// Creates a node that has not booted yet. `machine` must be the empty state; recovery restores
+    /// the rest.
+    ///
+    /// # Panics
+    /// If [`Config::validate`] rejects `config`.
     #[must_use]
     pub fn new(config: Config, machine: M, probe: P) -> Self {
-        assert_eq!(
-            config.validate(),
-            Ok(()),
-            "the host checks a configuration before it boots a node with it"
-        );
+        assert_eq!(config.validate(), Ok(()), "the configuration is invalid");
         Self {
             parts: Some((machine, probe)),
             replica: None,
@@ -95,14 +105,18 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    /// The files of a node that has never run; durable, names and all, before its first boot.
+    /// Returns the name and content of each initial file of a new replica.
+    ///
+    /// The host writes these files once, and syncs them and the directory before the first boot.
+    /// Formatting a replica again erases its promises and accepts, which can break safety.
     #[must_use]
     pub fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
         store::format(config)
     }
 
-    /// Takes one input and appends what is to be done. After [`Output::Halt`] nothing happens any
-    /// more.
+    /// Handles one input, and appends the resulting outputs to `out`.
+    ///
+    /// The host reads `now` just before the call. After [`Output::Halt`], all inputs are ignored.
     pub fn step(&mut self, now: Now, input: Input<'_>, out: &mut impl Sink) {
         if self.halted {
             return;
@@ -143,7 +157,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         self.flush(now, out);
     }
 
-    /// When the node wants to be woken, on its own monotonic clock.
+    /// Returns the time on the node's monotonic clock at which the host must pass
+    /// [`Input::Deadline`], or `None` if no timer is running. Any step can change the deadline.
     #[must_use]
     pub fn deadline(&self) -> Option<Mono> {
         if self.halted {
@@ -163,51 +178,54 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         earlier(store, self.ops.deadline())
     }
 
-    /// The probe, wherever it is at present.
+    /// Returns the probe.
     #[must_use]
     pub fn probe(&self) -> &P {
         match (&self.replica, &self.parts) {
             (Some(replica), _) => replica.probe(),
             (None, Some((_, probe))) => probe,
             (None, None) => {
-                unreachable!("the replica takes the parts in the step in which it is made")
+                unreachable!("either the node or its replica holds the probe")
             }
         }
     }
 
-    /// The probe, wherever it is at present.
+    /// Returns the probe mutably.
     pub fn probe_mut(&mut self) -> &mut P {
         probe_mut(&mut self.replica, &mut self.parts)
     }
 
-    /// The replica, once recovery is over.
+    /// Returns the replica, or `None` until recovery has finished.
     #[must_use]
     pub const fn replica(&self) -> Option<&Replica<M, P>> {
         self.replica.as_ref()
     }
 
-    /// What was dropped in this boot.
+    /// Returns the number of frames dropped in this boot.
     #[must_use]
     pub const fn drops(&self) -> Drops {
         self.drops
     }
 
-    /// Why the node repairs itself: what is damaged, as a halt would tell it. None when it does not. As long as it
-    /// does it votes for nothing, and the others decide without it.
+    /// Returns the corruption that the node is repairing, or `None` if no repair is in progress.
+    ///
+    /// The node has not halted; the [`Halt`] only describes the corruption. During a repair the
+    /// node accepts nothing, and the other nodes must form quorums without it.
     #[must_use]
     pub fn repairs(&self) -> Option<Halt> {
         let replica = self.replica.as_ref()?;
         self.damage.filter(|_| replica.has_lost_votes())
     }
 
-    /// Whether the disk is so full that the node takes no new commands. That ends once the node has compacted
-    /// its log and holds room for its next snapshot again, or the operator frees space.
+    /// Whether the disk is so full that the node takes no new commands. This lasts until the node
+    /// again holds room for its next snapshot, after it has compacted its log or an operator has
+    /// freed space.
     #[must_use]
     pub fn is_low_on_space(&self) -> bool {
         self.replica.as_ref().is_some_and(Replica::is_low_on_space)
     }
 
-    /// The log record or committed command that this version cannot decode, after a halt with
+    /// Returns the log record or committed command that this version cannot decode, if one caused
     /// [`Halt::Foreign`].
     #[must_use]
     pub fn unsupported(&self) -> Option<Unsupported> {
@@ -215,15 +233,17 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         command.or_else(|| self.store.as_ref()?.unsupported())
     }
 
-    /// The files that the node has a use for; none before recovery is over. Others may be there while
-    /// operations are under way, and while a removal that failed is tried again, every 250 ms at least.
+    /// Returns the files that the node uses, or `None` until recovery has finished.
+    ///
+    /// Other files may exist while disk operations are running, and while a failed removal is being
+    /// retried, which happens at least every 250 ms.
     #[must_use]
     pub fn known_files(&self) -> Option<Vec<FileName>> {
         self.store.as_ref()?.known_files()
     }
 
-    /// Roughly the bytes of memory that the node keeps from one step to the next, beside its replica.
-    /// The same for a copy.
+    /// Returns the approximate memory in bytes that the node holds between steps, excluding the
+    /// replica's allocations. A clone reports the same number.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         size_of::<Self>() as u64 + self.store.as_ref().map_or(0, Store::accounted_bytes)
@@ -272,7 +292,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 replica.probe(),
                 PeersMakeSense,
                 !frame.sound,
-                "an intact message of {from} does not decode, or holds too much"
+                "a frame from {from} has a valid checksum, but is malformed or has an oversized value"
             );
             self.drops.malformed += 1;
             return;
@@ -283,7 +303,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             replica.probe(),
             PeersKeepToTheProtocol,
             credible,
-            "{from} says {message:?}"
+            "{from} sent a frame with an impossible message: {message:?}"
         );
         if credible {
             replica.on_message(now, from, message, &mut self.effects);
@@ -323,7 +343,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    /// Turns what the files tell into calls of the replica.
+    /// Passes an event from the store to the replica.
     fn on_told(&mut self, now: Now, told: Option<Told>, out: &mut impl Sink) {
         let fx = &mut self.effects;
         match (told, &mut self.replica) {
@@ -351,9 +371,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                 }
             }
             (Some(_), None) => {
-                unreachable!(
-                    "the files tell of durability only after they told that they are ready"
-                )
+                unreachable!("the store reports nothing but a halt before it is ready")
             }
         }
     }
@@ -362,13 +380,13 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         let (machine, probe) = self
             .parts
             .take()
-            .expect("the files become ready once in a boot");
+            .expect("the store becomes ready only once");
         self.incarnation = recovered.incarnation;
         self.damage = recovered.lost;
         out.push(Output::Ready);
         let config = self.config.clone();
         let replica = Replica::unrecovered(config, self.entropy, &recovered, machine, probe, now);
-        // It is in its place first: a contract that fails while the log is applied leaves the probe to be asked.
+        // Store the replica first, so that the probe stays reachable if replaying the log panics.
         let replica = self.replica.insert(replica);
         replica.recover(recovered, now.mono, &mut self.effects);
     }
@@ -378,10 +396,10 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         out.push(Output::Halt(halt));
     }
 
-    /// Does what the replica wants done, until it wants no more.
+    /// Performs the replica's effects until it produces no more.
     fn flush(&mut self, now: Now, out: &mut impl Sink) {
-        // A promise that is durable already is told at once and may want more; it wants no promise
-        // then.
+        // A promise that is already durable is reported at once. That can produce more effects, but
+        // no further promise, so the loop ends.
         loop {
             if let Some(halt) = self.effects.halt.take() {
                 self.effects = Effects::default();
@@ -432,7 +450,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    /// Lets the files act on the replica's present state.
+    /// Lets the store act on the replica's current state.
     #[inline]
     fn poll_files(&mut self, out: &mut impl Sink) -> Option<Told> {
         let (store, replica) = (self.store.as_mut()?, self.replica.as_mut()?);
@@ -440,8 +458,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         store.poll(replica.compaction(), disk, replica.probe_mut())
     }
 
-    /// Holds what is true between any two steps: the replica's lemmas, and that whatever waits for the
-    /// disk waits for something that is under way there.
+    /// Asserts the invariants that hold between steps: those of the replica, and that the store is
+    /// working on everything that the replica waits for.
     fn holds_together(&self, now: Mono) {
         let Some(store) = &self.store else {
             return;
@@ -456,19 +474,19 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             replica.probe(),
             DamageIsMadeUpFor,
             replica.awaits_snapshot() || replica.has_lost_votes() || !store.needs_snapshot(),
-            "a snapshot is damaged, and no other is on its way"
+            "a snapshot is corrupt, but no replacement snapshot is pending"
         );
         contract!(
             replica.probe(),
             WhatWaitsIsUnderWay,
             replica.backlog() == 0 || !store.is_idle(),
-            "an answer waits for the disk, which has nothing to do"
+            "a reply waits for a record or promise to become durable, but the store is idle"
         );
         contract!(
             replica.probe(),
             ASnapshotThatIsWaitedForIsSaved,
             !replica.is_saving() || store.saves(),
-            "a snapshot is to become durable, and nobody writes it"
+            "the replica waits for a snapshot to become durable, but the store is not writing one"
         );
     }
 
@@ -501,7 +519,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
         }
     }
 
-    /// Lets the files do something, with a disk and the probe.
+    /// Calls `act` with the store, a disk and the probe, and then checks the store's invariants.
     fn files(
         &mut self,
         out: &mut impl Sink,
@@ -524,11 +542,11 @@ fn probe_mut<'a, M: StateMachine, P: Probe>(
     match (replica, parts) {
         (Some(replica), _) => replica.probe_mut(),
         (None, Some((_, probe))) => probe,
-        (None, None) => unreachable!("the replica takes the parts in the step in which it is made"),
+        (None, None) => unreachable!("either the node or its replica holds the probe"),
     }
 }
 
-/// Whether the log could hold every value of the message.
+/// Whether every value in `message` fits in a log record.
 fn fits(message: &Message) -> bool {
     let fits = |value: &Value| value.0.len() <= VALUE_MAX;
     match message {

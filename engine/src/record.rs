@@ -1,12 +1,13 @@
-//! What a replica writes into its log. Promises live in files of their own (`log::promise`).
+//! The records of a replica's log. The promise is not a record: it has [its own
+//! files](crate::log#the-promise).
 
 use crate::command::Value;
 use crate::ids::{Ballot, Slot};
 
-/// One record of the log. Later records of a slot replace earlier ones.
+/// One record of the log. A later record for a slot supersedes an earlier one.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Record {
-    /// This acceptor voted for `value` in `slot` at `ballot`.
+    /// This acceptor accepted `value` for `slot` at `ballot` (phase 2b).
     Vote {
         /// The slot.
         slot: Slot,
@@ -15,26 +16,28 @@ pub enum Record {
         /// The value.
         value: Value,
     },
-    /// `value` is chosen in `slot`, learned from a peer, whatever this acceptor voted for there.
+    /// This replica learned from a peer that `value` is chosen in `slot`. It supersedes any accept
+    /// for that slot.
     Learned {
         /// The slot.
         slot: Slot,
         /// The value.
         value: Value,
     },
-    /// This node went on from a snapshot, of a peer or its own, that has more than the log: what is chosen in
-    /// the slots below, only a snapshot says.
+    /// This replica continued from a snapshot, its own or a peer's, that is ahead of the log. Only
+    /// a snapshot holds the chosen values of the slots below `slot`.
     Installed {
-        /// The first slot that is not in it.
+        /// The first slot that is not in the snapshot.
         slot: Slot,
     },
-    /// Every slot below is chosen, and the latest record of each of them here has the chosen value.
-    /// A hint that saves asking again.
+    /// The commit index: every slot below `slot` is chosen, and its latest record has the chosen
+    /// value. This hint saves learning those slots again after a restart.
     ChosenBelow {
         /// The first slot that is not known to be chosen.
         slot: Slot,
-        /// No vote or value before this record is for this slot or a later one. So far goes what is lost when
-        /// the log is damaged before it. [`Slot::MAX`]: an earlier build wrote it, and does not say.
+        /// No earlier accept or learned value in the log has a slot at or above this one. This
+        /// bounds the loss if the log is corrupt before this record. It is [`Slot::MAX`] in records
+        /// of earlier versions, which lack the field.
         end: Slot,
     },
 }

@@ -1,27 +1,28 @@
-//! What a replica comes back with after a restart: the fruit of reading its files.
+//! The durable state from which a replica restarts.
 
 use crate::ids::{Ballot, Incarnation};
 use crate::io::Halt;
 use crate::record::Record;
 use crate::snapshot::Snapshot;
 
-/// Everything that the files of this node say, in the order in which it was written.
+/// The state that recovery read from a node's files.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Recovered {
-    /// This boot's number, already durable.
+    /// The number of this boot, which is already durable.
     pub incarnation: Incarnation,
-    /// The highest promise that was ever given, already durable in two new copies.
+    /// The highest ballot that the node has promised, which is already durable in two new copies.
     pub promised: Ballot,
-    /// The newest snapshot that is whole, if there is one.
+    /// The newest intact snapshot, if any.
     pub snapshot: Option<Snapshot>,
-    /// The records of the log behind it, oldest first, all of them durable; earlier ones may be among
-    /// them.
+    /// The log records after the snapshot, oldest first. All are durable. Some may be for slots
+    /// that the snapshot covers.
     pub records: Vec<Record>,
-    /// A torn tail was cut.
+    /// Whether a torn write at the end of the log was discarded.
     pub torn: bool,
-    /// The log is damaged so, and votes at the promised ballot or below may be lost: nobody may be told that this
-    /// node did not vote until it has repaired itself.
+    /// The corruption that recovery found, if accepts at or below the promised ballot may be lost.
+    /// Until it is repaired, the replica must not report that it has no accept for a slot.
     pub lost: Option<Halt>,
-    /// They were in slots that are chosen, and the records are those that are left. Else there are none.
+    /// Whether every lost record was for a chosen slot. If so, `records` has the salvaged records.
+    /// If `lost` is set and this is `false`, `records` is empty.
     pub lost_is_chosen: bool,
 }

@@ -1,25 +1,27 @@
-//! A log of things by slot, from a first slot on, without gaps: cheap to copy because full chunks
-//! are shared.
+//! A vector that is indexed by slot and stored in copy-on-write chunks, so that it is cheap to
+//! clone.
 
 use std::sync::Arc;
 
 use crate::ids::Slot;
 
-/// Things per chunk. A copy shares all chunks; writing to a shared one copies it.
+/// The number of items in a chunk. Clones share all chunks, and a write to a shared chunk copies
+/// it.
 const CHUNK: usize = 64;
 
-/// A contiguous run of things, indexed by slot.
+/// One item for each slot of a contiguous range.
 #[derive(Clone, Hash, Debug)]
 pub struct Slots<T> {
     first: Slot,
-    /// Where the first chunk begins: what it has below `first` is forgotten, and goes with it.
+    /// The slot at which the first chunk starts. Items below `first` are hidden, and are freed with
+    /// their chunk.
     base: Slot,
     length: usize,
     chunks: Vec<Arc<Vec<T>>>,
 }
 
 impl<T: Clone> Slots<T> {
-    /// An empty run that will start at `first`.
+    /// Creates an empty vector whose first item will have the slot `first`.
     #[must_use]
     pub const fn starting_at(first: Slot) -> Self {
         Self {
@@ -30,19 +32,19 @@ impl<T: Clone> Slots<T> {
         }
     }
 
-    /// The first slot that is held, or would be.
+    /// Returns the slot of the first item, or of the next item if the vector is empty.
     #[must_use]
     pub const fn first(&self) -> Slot {
         self.first
     }
 
-    /// The slot after the last one that is held.
+    /// Returns the slot after the last item.
     #[must_use]
     pub const fn end(&self) -> Slot {
         Slot(self.base.0 + self.length as u64)
     }
 
-    /// What is at a slot, if it is held.
+    /// Returns the item at `slot`, if that slot is in the range.
     #[must_use]
     pub fn get(&self, slot: Slot) -> Option<&T> {
         if slot < self.first {
@@ -52,20 +54,17 @@ impl<T: Clone> Slots<T> {
         self.chunks.get(index / CHUNK)?.get(index % CHUNK)
     }
 
-    /// Adds the thing of the next slot.
+    /// Appends an item for the next slot.
     pub fn push(&mut self, thing: T) {
         if self.length.is_multiple_of(CHUNK) {
             self.chunks.push(Arc::new(Vec::with_capacity(CHUNK)));
         }
-        let last = self
-            .chunks
-            .last_mut()
-            .expect("a chunk was just made if there was none");
+        let last = self.chunks.last_mut().expect("the last chunk exists");
         Arc::make_mut(last).push(thing);
         self.length += 1;
     }
 
-    /// Forgets what is below a slot; memory is given back by the chunk.
+    /// Removes the items below `slot`. Memory is freed in whole chunks.
     pub fn forget_below(&mut self, slot: Slot) {
         self.first = slot.clamp(self.first, self.end());
         let gone = self.first.since(self.base) as usize / CHUNK;
@@ -74,7 +73,7 @@ impl<T: Clone> Slots<T> {
         self.length -= gone * CHUNK;
     }
 
-    /// The things from a slot on, with their slots.
+    /// Returns the items from `slot` on, with their slots.
     pub fn from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &T)> {
         (slot.max(self.first).0..self.end().0)
             .map(Slot)
@@ -87,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_forgotten_is_gone_and_the_rest_keeps_its_slots() {
+    fn removing_a_prefix_keeps_the_slots_of_other_items() {
         let mut run = Slots::starting_at(Slot(5));
         (0..300).for_each(|n| run.push(n));
         run.forget_below(Slot(5 + 130));
@@ -105,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn copies_go_their_own_way() {
+    fn clones_are_independent() {
         let mut one = Slots::starting_at(Slot(5));
         (0..100).for_each(|n| one.push(n));
         let mut two = one.clone();

@@ -1,4 +1,4 @@
-//! The replicated state as of a slot: what lets the log forget.
+//! Snapshots of the replicated state, which allow the log to be compacted.
 
 use std::sync::Arc;
 
@@ -7,42 +7,44 @@ use synod_port::files::Bytes;
 
 use crate::ids::Slot;
 
-/// The state that all slots below one lead to.
+/// The serialised state after applying all slots below `below`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Snapshot {
-    /// The first slot that it does not contain.
+    /// The first slot that is not in the snapshot.
     pub below: Slot,
-    /// The state machine and the sessions, as the executor saves them.
+    /// The sessions and the state machine, as the executor serialises them.
     pub state: Arc<Vec<u8>>,
-    /// CRC-32C of that.
+    /// The CRC-32C of `state`.
     pub sum: u32,
 }
 
-/// Which snapshot: all take them at the same slots, but for those that an operator wanted, and the same
-/// state is the same bytes.
+/// Identifies a snapshot across replicas.
+///
+/// Replicas take their periodic snapshots at the same slots, and equal states serialise to equal
+/// bytes, so several replicas usually hold the same snapshot.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Name {
-    /// The first slot that it does not contain.
+    /// The first slot that is not in the snapshot.
     pub below: Slot,
-    /// Its bytes.
+    /// The length of the state in bytes.
     pub length: u64,
-    /// CRC-32C of them.
+    /// The CRC-32C of the state.
     pub sum: u32,
 }
 
-/// Bytes of a snapshot that a peer sends.
+/// A chunk of a snapshot that a peer is sending.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Part {
-    /// Which one.
+    /// The snapshot that the chunk belongs to.
     pub of: Name,
-    /// The place of the first of them in it.
+    /// The chunk's byte offset in the snapshot.
     pub at: u64,
-    /// The bytes, at least one.
+    /// The chunk, which is not empty.
     pub bytes: Bytes,
 }
 
 impl Snapshot {
-    /// One whose state is these bytes.
+    /// Creates a snapshot and computes its checksum.
     #[must_use]
     pub fn new(below: Slot, state: Vec<u8>) -> Self {
         Self {
@@ -52,14 +54,14 @@ impl Snapshot {
         }
     }
 
-    /// Appends to the state.
+    /// Lets `write` append to the state, and updates the checksum.
     pub(crate) fn write<T>(&mut self, write: impl FnOnce(&mut Vec<u8>) -> T) -> T {
         let state = Arc::make_mut(&mut self.state);
         let before = state.len();
         let told = write(state);
         let mut sum = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!self.sum));
         sum.update(&state[before..]);
-        self.sum = u32::try_from(sum.finalize()).expect("it has 32 bits");
+        self.sum = u32::try_from(sum.finalize()).expect("a CRC-32C has 32 bits");
         told
     }
 }
@@ -69,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sum_is_of_all_that_was_written() {
+    fn incremental_checksum_covers_all_writes() {
         let mut snapshot = Snapshot::new(Slot(3), Vec::new());
         for piece in [&b""[..], b"one", b"", b"and another"] {
             snapshot.write(|state| state.extend_from_slice(piece));

@@ -1,18 +1,18 @@
-//! A map of few things whose keys mostly come in rising order and leave from the front: what is on
-//! its way.
+//! A small ordered map for in-flight items, whose keys mostly arrive in ascending order and leave
+//! from the front.
 //!
-//! It is a sorted queue. Adding behind the last key and taking the first one off move nothing, and
-//! nothing is allocated for each thing; putting something into the middle moves what is behind it,
-//! so whoever uses this bounds how many there are.
+//! The map is a sorted deque. Inserting after the last key and removing the first take constant
+//! time, and no item needs its own allocation. Inserting in the middle takes linear time, so the
+//! caller must bound the size.
 
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
 use crate::ids::{NodeId, Sequence, Slot};
 
-/// What things are sorted by.
+/// A key of a [`Sorted`] map.
 pub trait Key: Copy + Ord {
-    /// Keys are in the order of these.
+    /// Returns a number that has the same order as the key.
     fn number(self) -> u64;
 }
 
@@ -34,7 +34,7 @@ impl Key for NodeId {
     }
 }
 
-/// Things by key, in order of the key.
+/// A map that is stored as a deque, sorted by key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Sorted<K, T> {
     entries: VecDeque<(K, T)>,
@@ -47,7 +47,7 @@ impl<K, T> Default for Sorted<K, T> {
 }
 
 impl<K, T> Sorted<K, T> {
-    /// An empty map.
+    /// Creates an empty map.
     #[must_use]
     pub const fn new() -> Self {
         Self {
@@ -55,39 +55,39 @@ impl<K, T> Sorted<K, T> {
         }
     }
 
-    /// How many things there are.
+    /// Returns the number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether there is nothing.
+    /// Whether the map has no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Takes everything out.
+    /// Removes all entries.
     pub fn clear(&mut self) {
         self.entries.clear();
     }
 }
 
 impl<K: Key, T> Sorted<K, T> {
-    /// The thing of a key.
+    /// Returns the value of `key`.
     #[must_use]
     pub fn get(&self, key: K) -> Option<&T> {
         let at = self.find(key).ok()?;
         self.entries.get(at).map(|(_, thing)| thing)
     }
 
-    /// The thing of a key, to be changed.
+    /// Returns the value of `key` mutably.
     pub fn get_mut(&mut self, key: K) -> Option<&mut T> {
         let at = self.find(key).ok()?;
         self.entries.get_mut(at).map(|(_, thing)| thing)
     }
 
-    /// The thing of a key, to be changed; a new one if there is none.
+    /// Returns the value of `key` mutably, after inserting the default if the key is absent.
     pub fn get_or_default(&mut self, key: K) -> &mut T
     where
         T: Default,
@@ -99,7 +99,7 @@ impl<K: Key, T> Sorted<K, T> {
         &mut self.entries[at].1
     }
 
-    /// Puts a thing in; gives back what it replaces.
+    /// Inserts a value, and returns the one that it replaces.
     #[inline]
     pub fn insert(&mut self, key: K, thing: T) -> Option<T> {
         match self.find(key) {
@@ -111,7 +111,7 @@ impl<K: Key, T> Sorted<K, T> {
         }
     }
 
-    /// Takes the thing of a key out.
+    /// Removes and returns the value of `key`.
     pub fn remove(&mut self, key: K) -> Option<T> {
         let entry = if self.first()?.0 == key {
             self.entries.pop_front()
@@ -121,31 +121,31 @@ impl<K: Key, T> Sorted<K, T> {
         entry.map(|(_, thing)| thing)
     }
 
-    /// Takes out everything below a key.
+    /// Removes all entries below `key`.
     pub fn remove_below(&mut self, key: K) {
         while self.first().is_some_and(|(first, _)| first < key) {
             self.entries.pop_front();
         }
     }
 
-    /// What has the lowest key.
+    /// Returns the entry with the lowest key.
     #[must_use]
     pub fn first(&self) -> Option<(K, &T)> {
         self.entries.front().map(|(key, thing)| (*key, thing))
     }
 
-    /// Takes out what has the lowest key.
+    /// Removes and returns the entry with the lowest key.
     pub fn pop_first(&mut self) -> Option<(K, T)> {
         self.entries.pop_front()
     }
 
-    /// What has the highest key.
+    /// Returns the entry with the highest key.
     #[must_use]
     pub fn last(&self) -> Option<(K, &T)> {
         self.entries.back().map(|(key, thing)| (*key, thing))
     }
 
-    /// Everything from a key on, in order.
+    /// Returns the entries from `key` on, in order.
     pub fn from(&self, key: K) -> impl Iterator<Item = (K, &T)> {
         let start = self.find(key).unwrap_or_else(|at| at);
         self.entries
@@ -153,18 +153,18 @@ impl<K: Key, T> Sorted<K, T> {
             .map(|(key, thing)| (*key, thing))
     }
 
-    /// Everything, in order.
+    /// Returns all entries in order.
     pub fn iter(&self) -> impl Iterator<Item = (K, &T)> {
         self.entries.iter().map(|(key, thing)| (*key, thing))
     }
 
-    /// Everything, in order, to be changed.
+    /// Returns all entries in order, with mutable values.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (K, &mut T)> {
         self.entries.iter_mut().map(|(key, thing)| (*key, thing))
     }
 
-    /// Most things belong behind the last one, and moving none is cheaper than to find out that
-    /// none is to be moved.
+    /// Inserts an entry at index `at`. Most entries go at the end, where `push_back` is faster than
+    /// `insert`.
     #[inline]
     fn put(&mut self, at: usize, key: K, thing: T) {
         if at == self.entries.len() {
@@ -174,7 +174,7 @@ impl<K: Key, T> Sorted<K, T> {
         }
     }
 
-    /// Where a key is, or where it belongs.
+    /// Returns the index of `key`, or as the error the index at which to insert it.
     #[inline]
     fn find(&self, key: K) -> Result<usize, usize> {
         let end = self.entries.len();
@@ -185,7 +185,8 @@ impl<K: Key, T> Sorted<K, T> {
         }
     }
 
-    /// The same for a key before the last. Mostly none is left out, and its number says where it is.
+    /// Like [`Self::find`], for a key below the last one. Keys are usually consecutive, so the
+    /// distance from the first key is tried before a binary search.
     #[inline]
     fn search(&self, key: K) -> Result<usize, usize> {
         let Some(behind) = key.number().checked_sub(self.entries[0].0.number()) else {
@@ -208,7 +209,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_does_what_a_map_does(
+        fn behaves_like_a_btree_map(
             steps in prop::collection::vec((0u8..6, 0u64..12, any::<u8>()), 0..80),
         ) {
             let (mut sorted, mut map) = (Sorted::new(), BTreeMap::new());

@@ -1,32 +1,53 @@
-//! The user's side: a deterministic state machine.
+//! The trait that an application implements to be replicated.
 
 use crate::ids::Place;
 
-/// What the log replicates. Every replica applies the same operations in the same order and must
-/// reach the same state: no clock, no randomness, no hash order.
+/// A deterministic state machine that the engine replicates.
+/// [`KeyValue`](crate::key_value::KeyValue) is an example.
 ///
-/// A snapshot begins with a clone, which is written down piece by piece while the original goes on: both
-/// should be quick, also when the state is large.
+/// Every replica applies the same operations in the same order and must reach the same state. No
+/// method may depend on a clock, randomness or hash iteration order. The node calls all methods
+/// from within [`Node::step`](crate::node::Node::step), so a slow method delays heartbeats.
+///
+/// To take a snapshot, the node clones the state machine and [saves](Self::save) the clone over
+/// several steps, while the original keeps applying operations. Cloning and saving one piece should
+/// be fast even for a large state.
 pub trait StateMachine: Clone {
-    /// Applies an operation and appends its result to `result`. An operation that makes no sense
-    /// must still be answered, the same way everywhere. Results are shorter than 4 GiB, and sessions keep them:
-    /// whoever wants much reads it in parts.
+    /// Applies a committed operation, and appends its result to `result`.
     ///
-    /// `place` is the operation's in the log. Places rise from one operation to the next, and are the same on every
+    /// Every replica calls this in log order, and at most once for each request of a session. After
+    /// a restart, a replica applies the operations since its snapshot again. `place` is the
+    /// operation's position in the log; it increases with each call and is the same on every
     /// replica.
+    ///
+    /// An invalid operation must still produce a result, the same on every replica. A result must
+    /// be shorter than 4 GiB. Sessions cache results, so clients should fetch large data in parts.
     fn apply(&mut self, place: Place, operation: &[u8], result: &mut Vec<u8>);
 
-    /// Answers a read-only operation from the present state.
+    /// Answers a read-only operation from the current state, and appends its result to `result`.
+    ///
+    /// The leader calls this for a [`Request::Read`](crate::message::Request::Read), once it has
+    /// confirmed its leadership and applied all slots that the read must see.
     fn read(&self, operation: &[u8], result: &mut Vec<u8>);
 
-    /// A digest of the state; equal states have equal digests, on every machine.
+    /// Returns a digest of the state. Equal states must have equal digests on every machine.
+    ///
+    /// Instrumentation and assertions use the digest to compare replicas, possibly after every
+    /// slot, so it should be cheap.
     fn digest(&self) -> u64;
 
-    /// Appends a piece of the state to `out`, and says whether there is another: they count from 0. A small
-    /// state is one piece. All of them, one behind the other, are the whole state: equal states write equal
-    /// bytes, on every machine, wherever they are cut.
+    /// Appends piece number `piece` of the serialised state to `out`, and returns whether another
+    /// piece follows.
+    ///
+    /// The node calls this on a clone, with `piece` counting from 0, until it returns `false`. A
+    /// small state can be one piece. Equal states must give the same concatenated bytes on every
+    /// machine, although the boundaries between pieces may differ.
     fn save(&self, piece: u64, out: &mut Vec<u8>) -> bool;
 
-    /// The state whose pieces these are, one behind the other; none when the bytes are no state.
+    /// Restores a state from the concatenated pieces of [`save`](Self::save).
+    ///
+    /// The node calls this for its own snapshot at boot, and for a snapshot from a peer. Return
+    /// `None` if the bytes are invalid; the node then halts with
+    /// [`Halt::SnapshotForeign`](crate::io::Halt::SnapshotForeign).
     fn load(bytes: &[u8]) -> Option<Self>;
 }

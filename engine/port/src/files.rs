@@ -1,26 +1,26 @@
-//! The port's files: one directory a node, what can be done to it, and how that ends.
+//! File names, disk operations and their results. Each node has one flat directory.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-/// Bytes shared by everybody who refers to them.
+/// An immutable byte buffer that is cheap to clone.
 pub type Bytes = Arc<[u8]>;
 
-/// The name of a file in a node's one directory: at most 23 bytes of ASCII, held inline.
+/// The name of a file in a node's directory: 1 to 23 bytes of ASCII, stored inline.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct FileName(
-    /// The bytes, zeros behind them, and last how many they are.
+    /// The name's bytes, padded with zeros. The last byte is the length.
     [[u8; 8]; 3],
 );
 
 impl FileName {
-    /// The name, when it is non-empty ASCII of at most 23 bytes without a slash.
+    /// Returns the name, or `None` unless it is 1 to 23 bytes of ASCII without a slash.
     #[must_use]
     pub fn new(name: &str) -> Option<Self> {
         Self::joined(name, "")
     }
 
-    /// The name of two parts, as [`new`](Self::new).
+    /// Returns the concatenation of two strings as a name, with the limits of [`new`](Self::new).
     #[must_use]
     pub fn joined(one: &str, two: &str) -> Option<Self> {
         let length = one.len() + two.len();
@@ -39,21 +39,21 @@ impl FileName {
         Some(Self(name))
     }
 
-    /// The name's bytes, which are ASCII.
+    /// Returns the name's bytes, which are ASCII.
     #[must_use]
     pub fn as_bytes(&self) -> &[u8] {
         let bytes = self.0.as_flattened();
         &bytes[..usize::from(bytes[23])]
     }
 
-    /// The name as text.
+    /// Returns the name as a string.
     #[must_use]
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(self.as_bytes()).unwrap_or("")
     }
 }
 
-/// In order of the bytes. They are compared as two numbers: disks and logs look names up all the time.
+/// Lexicographic order. Names are compared as two integers, because lookups by name are frequent.
 impl Ord for FileName {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
@@ -84,86 +84,92 @@ impl std::fmt::Display for FileName {
     }
 }
 
-/// Names one disk operation of one boot; the completion carries it back.
+/// Identifies a disk operation within one boot. The host passes it back with the result.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct OpId(pub u64);
 
-/// A disk operation. Several may be under way; they complete in any order.
+/// A disk operation that the host performs for a node.
+///
+/// Several operations may run at once and complete in any order. No change is durable until a
+/// [`Sync`](Self::Sync) or [`SyncDir`](Self::SyncDir) covers it. An operation succeeds with
+/// [`DiskOk::Done`] unless its description names another result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DiskOp {
-    /// All names in the directory.
+    /// Lists the directory. Succeeds with [`DiskOk::Names`].
     List,
-    /// The length of a file in bytes.
+    /// Queries the length of a file. Succeeds with [`DiskOk::Length`].
     Length(FileName),
-    /// Up to `length` bytes from `offset`; fewer at the file's end.
+    /// Reads `length` bytes, or fewer only if the file ends first. Succeeds with [`DiskOk::Data`].
     Read {
         /// The file.
         file: FileName,
-        /// Where, in bytes.
+        /// The offset of the first byte.
         offset: u64,
-        /// How many bytes.
+        /// The maximum number of bytes.
         length: u32,
     },
-    /// Make a new, empty file. Fails when the name exists.
+    /// Creates an empty file. Fails with [`DiskError::Exists`] if the name is taken.
     Create(FileName),
-    /// Write bytes; the file grows as needed, with zeros in between.
+    /// Writes all of `data` to an existing file. The file grows as needed, and any gap reads as
+    /// zeros.
     Write {
         /// The file.
         file: FileName,
-        /// Where, in bytes.
+        /// The offset of the first byte.
         offset: u64,
-        /// What.
+        /// The bytes to write.
         data: Bytes,
     },
-    /// Set the length; growing fills with zeros. A host may take the room for them (`fallocate`) or
-    /// leave a hole (`ftruncate`), in which a later write may find none.
+    /// Sets the length of a file. New bytes read as zeros. The host may allocate them (`fallocate`)
+    /// or leave a hole (`ftruncate`), in which a later write can fail with [`DiskError::NoSpace`].
     Truncate {
         /// The file.
         file: FileName,
         /// The new length in bytes.
         length: u64,
     },
-    /// Give a file another name, atomically replacing what had it.
+    /// Renames a file, and atomically replaces any file that has the new name.
     Rename {
-        /// The name now.
+        /// The current name.
         from: FileName,
-        /// The name then.
+        /// The new name.
         to: FileName,
     },
-    /// Remove a name.
+    /// Removes a file.
     Remove(FileName),
-    /// Make the bytes and length of writes that were complete when this was submitted durable.
-    /// Names are another matter.
+    /// Fsyncs a file: makes the data and length of the writes that completed before this was
+    /// submitted durable. It does not make the file's name durable.
     Sync(FileName),
-    /// Make all name operations that were complete when this was submitted durable.
+    /// Fsyncs the directory: makes the creations, renames and removals that completed before this
+    /// was submitted durable.
     SyncDir,
 }
 
-/// How a disk operation went well.
+/// The result of a successful disk operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum DiskOk {
-    /// Nothing to tell.
+    /// The operation returns no data.
     Done,
-    /// Answer to `List`, in name order.
+    /// The result of [`DiskOp::List`]: all file names, sorted.
     Names(Vec<FileName>),
-    /// Answer to `Length`.
+    /// The result of [`DiskOp::Length`], in bytes.
     Length(u64),
-    /// Answer to `Read`.
+    /// The result of [`DiskOp::Read`].
     Data(Bytes),
 }
 
-/// How a disk operation failed.
+/// The reason why a disk operation failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DiskError {
-    /// No such file.
+    /// The file does not exist.
     NotFound,
-    /// The name is taken.
+    /// A file with that name already exists.
     Exists,
-    /// The disk is full. A part of the write may be there, from its beginning on; nothing else has
-    /// been done.
+    /// The disk is full. A write may have stored a prefix of its data; any other operation had no
+    /// effect.
     NoSpace,
-    /// The device failed. A write may be half done; after a failed sync nothing is known of what
-    /// was to be synced.
+    /// Any other error. A write may be partly done. After a failed fsync, the data that it covered
+    /// may or may not be durable.
     Io,
 }
 
@@ -172,10 +178,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_short_ascii_without_a_slash() {
+    fn name_must_be_short_ascii_without_a_slash() {
         let longest = "a".repeat(23);
         for good in ["a", "log-00000001", &longest] {
-            assert_eq!(FileName::new(good).expect("a name").as_str(), good);
+            assert_eq!(
+                FileName::new(good).expect("the name is valid").as_str(),
+                good
+            );
         }
         for bad in ["", "a/b", "/", "é", &"a".repeat(24)] {
             assert_eq!(FileName::new(bad), None, "{bad}");
@@ -183,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_in_order_of_their_bytes() {
+    fn names_sort_lexicographically() {
         let names =
             "a a\0 aa log-00000009 log-00000010 longest-000000000000001 longest-000000000000002";
         let names = names.split(' ').map(FileName::new);
@@ -191,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn two_parts_make_one_name() {
+    fn joined_validates_the_concatenation() {
         assert_eq!(FileName::joined("log-", "7"), FileName::new("log-7"));
         assert_eq!(FileName::joined("", ""), None);
         assert_eq!(FileName::joined("a", "/b"), None);

@@ -1,9 +1,12 @@
-//! The port's files: what a replica that does no I/O of its own asks of its host's disk, and how that
-//! ends.
+//! The file operations that a sans-IO replica requests from its host, and their results.
 //!
-//! The engine asks and the simulator answers in these types, so nothing is converted on the way. The
-//! crate is the ground floor: it depends on nothing, names neither side, and does nothing itself.
-//! Inputs, outputs and clocks are not here; each side has its own.
+//! A replica emits a [`DiskOp`](files::DiskOp) with an [`OpId`](files::OpId). The host performs the
+//! operation in the replica's directory, and passes back the id with a [`DiskOk`](files::DiskOk) or
+//! a [`DiskError`](files::DiskError).
+//!
+//! The engine and the simulator share these types, so no conversion is needed between them. The
+//! crate has no dependencies and performs no I/O. Each side defines its own inputs, outputs and
+//! clocks.
 
 #![deny(clippy::float_arithmetic)]
 

@@ -1,5 +1,5 @@
-//! The batch in a slot's value: commands one after another, and nothing else. The empty value is
-//! the no-op.
+//! The encoding of a slot's value: a batch of concatenated commands, without a header. The empty
+//! value is the no-op.
 
 use std::sync::Arc;
 
@@ -11,16 +11,16 @@ use crate::ids::{ClientAddr, Incarnation, Origin, Sequence, SessionId};
 const REGISTER: u8 = 1;
 const APPLY: u8 = 2;
 
-/// What a registration takes in a batch, in bytes.
+/// The encoded size of a session registration in a batch, in bytes.
 pub const REGISTER_BYTES: usize = 1 + 8 + 1 + 8 + 8;
 
-/// What an operation of so many bytes takes in a batch, in bytes.
+/// Returns the encoded size in a batch of an operation of `operation` bytes.
 #[must_use]
 pub const fn apply_bytes(operation: usize) -> usize {
     1 + 8 + 8 + 8 + 4 + operation
 }
 
-/// Collects commands for one slot. The bounds on count and bytes are the caller's.
+/// Encodes the commands for one slot. The caller enforces the limits on their number and size.
 #[derive(Clone, Hash, Debug, Default)]
 pub struct BatchBuilder {
     bytes: Vec<u8>,
@@ -28,7 +28,7 @@ pub struct BatchBuilder {
 }
 
 impl BatchBuilder {
-    /// An empty batch.
+    /// Creates an empty batch.
     #[must_use]
     pub const fn new() -> Self {
         Self {
@@ -37,7 +37,7 @@ impl BatchBuilder {
         }
     }
 
-    /// Adds a registration.
+    /// Adds a session registration.
     pub fn push_register(&mut self, nonce: u64, origin: Origin) {
         put_u8(&mut self.bytes, REGISTER);
         put_u64(&mut self.bytes, nonce);
@@ -61,25 +61,25 @@ impl BatchBuilder {
         self.count += 1;
     }
 
-    /// How long the value is so far.
+    /// Returns the encoded size of the batch so far, in bytes.
     #[must_use]
     pub const fn encoded_len(&self) -> usize {
         self.bytes.len()
     }
 
-    /// How many commands the batch holds.
+    /// Returns the number of commands in the batch.
     #[must_use]
     pub const fn len(&self) -> u32 {
         self.count
     }
 
-    /// Whether nothing was added yet.
+    /// Whether the batch has no commands.
     #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// The value; the builder is empty again and keeps its memory.
+    /// Returns the batch as a value. The builder is left empty and keeps its allocation.
     pub fn finish(&mut self) -> Value {
         let value = Value(Arc::from(self.bytes.as_slice()));
         self.bytes.clear();
@@ -98,8 +98,8 @@ pub(crate) fn validate(value: &Value) -> Result<(), Malformed> {
     Ok(())
 }
 
-/// The commands of a value, in order, up to the first that does not decode. A replica halts instead of
-/// applying a value that has such a command.
+/// Returns the commands of a value in order, up to the first that does not decode. A replica halts
+/// instead of applying a value that has such a command.
 #[inline]
 pub fn commands(value: &Value) -> impl Iterator<Item = Command<'_>> {
     let mut from = Reader::new(&value.0);
@@ -135,7 +135,7 @@ fn command<'a>(from: &mut Reader<'a>) -> Result<Command<'a>, Malformed> {
 
 #[cfg(test)]
 impl Value {
-    /// A valid batch that holds `operation` for a session that does not exist.
+    /// Returns a valid batch that holds `operation` for a session that does not exist.
     pub(crate) fn with_operation(operation: &[u8]) -> Self {
         let mut batch = BatchBuilder::new();
         batch.push_apply(SessionId(0), Sequence(0), Sequence(0), operation);
@@ -155,7 +155,7 @@ mod tests {
     };
 
     #[test]
-    fn a_batch_is_what_was_pushed() {
+    fn batch_round_trips() {
         let mut batch = BatchBuilder::new();
         batch.push_register(5, ORIGIN);
         batch.push_apply(SessionId(1), Sequence(2), Sequence(1), b"op");
@@ -185,13 +185,13 @@ mod tests {
     }
 
     #[test]
-    fn the_noop_has_no_commands() {
+    fn noop_has_no_commands() {
         assert_eq!(commands(&Value::noop()).count(), 0);
         assert!(BatchBuilder::new().finish().is_noop());
     }
 
     #[test]
-    fn a_cut_batch_ends_with_its_last_whole_command() {
+    fn truncated_batch_yields_its_complete_commands() {
         let mut batch = BatchBuilder::new();
         batch.push_register(5, ORIGIN);
         batch.push_register(6, ORIGIN);

@@ -1,8 +1,8 @@
-//! The envelope of everything that is sent.
+//! The frame: the envelope of every message, request and reply.
 //!
-//! | bytes | what |
+//! | bytes | content |
 //! |---|---|
-//! | 0..4 | CRC-32C of all that follows |
+//! | 0..4 | CRC-32C of the rest of the frame |
 //! | 4 | version, 1 |
 //! | 5 | class: 1 peer, 2 request, 3 reply |
 //! | 6..14 | cluster |
@@ -11,8 +11,8 @@
 //! | 23 | kind of the body |
 //! | 24.. | body |
 //!
-//! [`parse`] says whether the checksum fits and leaves it to the caller to insist;
-//! [`Frame::intact`] insists.
+//! [`parse`] only reports whether the checksum matches. [`Frame::intact`] turns a mismatch into an
+//! error.
 
 use std::sync::Arc;
 
@@ -25,17 +25,17 @@ use crate::ids::{ClusterId, Incarnation, NodeId};
 
 /// The version of frames and bodies that this build writes and reads.
 pub const VERSION: u8 = 1;
-/// The bytes before the body.
+/// The length of the header in bytes.
 pub const HEAD: usize = 24;
 
-/// Who talks to whom.
+/// The direction of a frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Class {
-    /// A replica to a replica.
+    /// From a replica to a replica.
     Peer,
-    /// A client to a replica.
+    /// From a client to a replica.
     Request,
-    /// A replica to a client.
+    /// From a replica to a client.
     Reply,
 }
 
@@ -58,34 +58,34 @@ impl Class {
     }
 }
 
-/// What the envelope says.
+/// The addressing fields of a frame.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Header {
-    /// Who talks to whom.
+    /// The frame's direction.
     pub class: Class,
-    /// The cluster that both belong to.
+    /// The cluster of the sender and the receiver.
     pub cluster: ClusterId,
-    /// The replica that sends; replica 0 in a request, where it means nothing.
+    /// The sending replica. Unused and 0 in a request.
     pub sender: NodeId,
-    /// The boot of the sender.
+    /// The sender's incarnation. Unused and 0 in a request.
     pub incarnation: Incarnation,
 }
 
-/// A frame, taken apart.
+/// A parsed frame whose body is still encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Frame<'a> {
-    /// What the envelope says.
+    /// The addressing fields.
     pub header: Header,
     /// The kind of the body, within its class.
     pub kind: u8,
-    /// The body.
+    /// The encoded body.
     pub body: &'a [u8],
-    /// Whether the checksum fits.
+    /// Whether the checksum matches.
     pub sound: bool,
 }
 
 impl<'a> Frame<'a> {
-    /// The frame, if its checksum fits.
+    /// Returns the frame if its checksum matches.
     ///
     /// # Errors
     /// [`Malformed::Checksum`].
@@ -98,10 +98,10 @@ impl<'a> Frame<'a> {
     }
 }
 
-/// Takes a frame apart. Nothing in it is to be believed before `sound` was asked for.
+/// Parses a frame's header. The caller must check [`Frame::sound`] before it trusts any field.
 ///
 /// # Errors
-/// When there is no whole header, or one of another version.
+/// If the header is truncated or invalid, or has another version.
 pub fn parse(bytes: &[u8]) -> Result<Frame<'_>, Malformed> {
     let (head, body) = bytes.split_first_chunk::<HEAD>().ok_or(Malformed::Short)?;
     let sound = head[..4] == crc32_iscsi(&bytes[4..]).to_le_bytes();
@@ -130,7 +130,8 @@ pub fn parse(bytes: &[u8]) -> Result<Frame<'_>, Malformed> {
     })
 }
 
-/// Makes a frame. `buffer` is only for reuse and comes back empty.
+/// Encodes a frame whose body the closure `body` appends. `buffer` is scratch space, and is left
+/// empty.
 pub fn seal(
     buffer: &mut Vec<u8>,
     header: Header,
@@ -165,12 +166,12 @@ mod tests {
     };
 
     #[test]
-    fn a_frame_carries_its_header_and_body() {
+    fn frame_round_trips() {
         let mut buffer = Vec::new();
         let bytes = seal(&mut buffer, HEADER, 5, |out| out.extend_from_slice(b"body"));
         let frame = parse(&bytes)
             .and_then(Frame::intact)
-            .expect("it was just made");
+            .expect("the frame is intact");
         assert_eq!(
             frame,
             Frame {
@@ -184,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn another_version_is_told_from_damage() {
+    fn unknown_version_is_distinguished_from_corruption() {
         let mut bytes = seal(&mut Vec::new(), HEADER, 5, |_| ()).to_vec();
         bytes[4] = 2;
         assert_eq!(

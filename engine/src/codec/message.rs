@@ -1,4 +1,4 @@
-//! Bodies of messages between replicas.
+//! The encoding of messages between replicas.
 
 use synod_port::files::Bytes;
 
@@ -10,13 +10,14 @@ use crate::codec::wire::{
 use crate::ids::{ClusterId, Incarnation, NodeId, Slot};
 use crate::message::{Message, Vote};
 
-/// The kind of a catch-up reply, which carries values that nobody votes for any more.
+/// The wire kind of [`Message::CatchUpReply`], whose values the receiver commits without a quorum
+/// of accepts.
 pub const CATCH_UP_REPLY: u8 = 11;
 
-/// The fewest bytes of a vote: slot, ballot, flag, length.
+/// The minimum encoded size of a [`Vote`]: slot, ballot, flag and length.
 const VOTE_LEAST: usize = 8 + 9 + 1 + 4;
 
-/// The number of the message's kind on the wire.
+/// Returns the number that identifies the message's kind on the wire.
 #[must_use]
 pub const fn kind(message: &Message) -> u8 {
     match message {
@@ -37,7 +38,7 @@ pub const fn kind(message: &Message) -> u8 {
     }
 }
 
-/// A message in its frame. `buffer` is only for reuse.
+/// Encodes a message as a frame. `buffer` is scratch space.
 pub fn encode(
     buffer: &mut Vec<u8>,
     cluster: ClusterId,
@@ -58,10 +59,10 @@ pub fn encode(
     )
 }
 
-/// Opens a frame that should hold a message.
+/// Decodes a frame that holds a message between replicas.
 ///
 /// # Errors
-/// When the frame is damaged, of another class, or holds anything else.
+/// If the frame is corrupt, has another class, or does not hold exactly one valid message.
 pub fn decode(bytes: &[u8]) -> Result<(Header, Message), Malformed> {
     let frame = frame::parse(bytes).and_then(Frame::intact)?;
     Ok((frame.header, get(&frame)?))
@@ -180,7 +181,7 @@ fn put(out: &mut Vec<u8>, message: &Message) {
     }
 }
 
-/// The message in a frame whose checksum was looked at already.
+/// Decodes the body of a frame. The caller must have verified the checksum.
 pub(crate) fn get(frame: &Frame<'_>) -> Result<Message, Malformed> {
     if frame.header.class != Class::Peer {
         return Err(Malformed::Unknown("class"));

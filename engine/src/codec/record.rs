@@ -1,5 +1,4 @@
-//! The log's records: length (u32, of what follows), kind (u8), slot (u64), then for kind 1 (vote)
-//! a ballot and a value, for kind 2 (learned) a value, for kind 3 (chosen below) where what was recorded ends.
+//! The encoding of log records, which the [`log`](crate::log#records) module specifies.
 
 use std::sync::Arc;
 
@@ -14,10 +13,10 @@ const LEARNED: u8 = 2;
 const CHOSEN_BELOW: u8 = 3;
 const INSTALLED: u8 = 4;
 
-/// The most that a record takes beside its value, in bytes.
+/// The maximum size of a record without its value, in bytes.
 pub const OVERHEAD: usize = 4 + 1 + 8 + 9;
 
-/// How many bytes the record takes.
+/// Returns the encoded size of a record, in bytes.
 #[must_use]
 pub fn encoded_len(record: &Record) -> usize {
     match record {
@@ -28,7 +27,7 @@ pub fn encoded_len(record: &Record) -> usize {
     }
 }
 
-/// Appends the record.
+/// Appends the encoded record to `out`.
 pub fn put(out: &mut Vec<u8>, record: &Record) {
     put_count(out, encoded_len(record) - 4);
     match record {
@@ -59,7 +58,7 @@ pub fn put(out: &mut Vec<u8>, record: &Record) {
     }
 }
 
-/// The records of a group's payload, in order; after an error nothing follows.
+/// Decodes the records in a group's payload, in order. The iterator ends after the first error.
 pub fn records(payload: &[u8]) -> impl Iterator<Item = Result<Record, Malformed>> + '_ {
     let mut from = Reader::new(payload);
     std::iter::from_fn(move || {

@@ -1,4 +1,4 @@
-//! Bodies of requests and replies. A client needs nothing but the cluster's id to speak them.
+//! The encoding of client requests and their replies. A client needs only the cluster's id.
 
 use synod_port::files::Bytes;
 
@@ -8,7 +8,7 @@ use crate::codec::wire::{Reader, put_bytes, put_slot, put_u8, put_u64, put_u64s}
 use crate::ids::{ClusterId, Incarnation, NodeId, Place, Sequence, SessionId};
 use crate::message::{Outcome, Reply, Request, RequestId};
 
-/// A request in its frame. `buffer` is only for reuse.
+/// Encodes a request as a frame. `buffer` is scratch space.
 pub fn encode_request(buffer: &mut Vec<u8>, cluster: ClusterId, request: &Request) -> Bytes {
     let kind = match request {
         Request::Register { .. } => 1,
@@ -43,10 +43,10 @@ pub fn encode_request(buffer: &mut Vec<u8>, cluster: ClusterId, request: &Reques
     )
 }
 
-/// Opens a frame that should hold a request.
+/// Decodes a frame that holds a request.
 ///
 /// # Errors
-/// When the frame is damaged, of another class, or holds anything else.
+/// If the frame is corrupt, has another class, or does not hold exactly one valid request.
 pub fn decode_request(bytes: &[u8]) -> Result<(Header, Request), Malformed> {
     let frame = frame::parse(bytes).and_then(Frame::intact)?;
     if frame.header.class != Class::Request {
@@ -71,7 +71,7 @@ pub fn decode_request(bytes: &[u8]) -> Result<(Header, Request), Malformed> {
     Ok((frame.header, request))
 }
 
-/// A reply in its frame. `buffer` is only for reuse.
+/// Encodes a reply as a frame. `buffer` is scratch space.
 pub fn encode_reply(
     buffer: &mut Vec<u8>,
     cluster: ClusterId,
@@ -125,10 +125,10 @@ pub fn encode_reply(
     )
 }
 
-/// Opens a frame that should hold a reply.
+/// Decodes a frame that holds a reply.
 ///
 /// # Errors
-/// When the frame is damaged, of another class, or holds anything else.
+/// If the frame is corrupt, has another class, or does not hold exactly one valid reply.
 pub fn decode_reply(bytes: &[u8]) -> Result<(Header, Reply), Malformed> {
     let frame = frame::parse(bytes).and_then(Frame::intact)?;
     if frame.header.class != Class::Reply {

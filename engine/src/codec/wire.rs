@@ -1,5 +1,4 @@
-//! The bytes' alphabet: little-endian numbers and counted byte strings, written to the end of a
-//! vector and read off the front of a slice.
+//! Encoding primitives: little-endian integers and length-prefixed byte strings.
 
 use std::sync::Arc;
 
@@ -9,11 +8,12 @@ use crate::codec::Malformed;
 use crate::command::Value;
 use crate::ids::{Ballot, NodeId, Slot};
 
-/// Slots are below this one, so that a session's id (a place in 64 bits) cannot overflow.
+/// The exclusive bound on slots. It keeps a session id, which packs a slot and an index into 64
+/// bits, from overflowing.
 const SLOT_END: u64 = 1 << 47;
-/// Rounds, sequences and other counters are below this one.
+/// The exclusive bound on rounds, sequence numbers and other counters.
 const COUNT_END: u64 = 1 << 62;
-/// Nodes are below this one, so that a set of them fits in a word.
+/// The exclusive bound on node ids, so that a set of nodes fits in a `u64`.
 const NODE_END: u8 = 64;
 
 #[inline]
@@ -31,7 +31,7 @@ pub(crate) fn put_u64(out: &mut Vec<u8>, n: u64) {
     out.extend_from_slice(&n.to_le_bytes());
 }
 
-/// Numbers, one after the other: quicker than one by one.
+/// Appends several numbers, faster than separate calls would.
 #[inline]
 pub(crate) fn put_u64s<const N: usize>(out: &mut Vec<u8>, numbers: [u64; N]) {
     out.extend_from_slice(numbers.map(u64::to_le_bytes).as_flattened());
@@ -50,27 +50,25 @@ pub(crate) fn put_ballot(out: &mut Vec<u8>, ballot: Ballot) {
     out.extend_from_slice(&bytes);
 }
 
-/// A length, then the bytes.
+/// Appends the length (u32) and then the bytes.
 pub(crate) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     put_u32(
         out,
-        u32::try_from(bytes.len()).expect(
-            "nothing of 4 GiB is encoded: batches and operations are bounded by the configuration",
-        ),
+        u32::try_from(bytes.len())
+            .expect("the configuration keeps batches and operations below 4 GiB"),
     );
     out.extend_from_slice(bytes);
 }
 
-/// How many of something follow.
+/// Appends the number of items that follow (u32).
 pub(crate) fn put_count(out: &mut Vec<u8>, count: usize) {
     put_u32(
         out,
-        u32::try_from(count)
-            .expect("nothing is counted in billions: a message holds at most a window of slots"),
+        u32::try_from(count).expect("a message holds fewer than 2^32 items"),
     );
 }
 
-/// Reads off the front of a slice.
+/// Decodes values from the front of a slice.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Reader<'a> {
     rest: &'a [u8],
@@ -123,7 +121,7 @@ impl<'a> Reader<'a> {
         Ok(u64::from_le_bytes(self.array()?))
     }
 
-    /// A number that is counted up by ones.
+    /// Reads a counter below [`COUNT_END`]. `name` identifies the counter in the error.
     #[inline]
     pub(crate) fn counter(&mut self, what: &'static str) -> Result<u64, Malformed> {
         self.u64().and_then(|n| {
@@ -174,14 +172,14 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// A counted byte string, borrowed.
+    /// Reads a length-prefixed byte string without copying it.
     #[inline]
     pub(crate) fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
         let length = self.u32()?;
         self.take(usize::try_from(length).map_err(|_| Malformed::Short)?)
     }
 
-    /// A counted byte string, copied.
+    /// Reads a length-prefixed byte string into a new buffer.
     pub(crate) fn shared(&mut self) -> Result<Bytes, Malformed> {
         self.bytes().map(Arc::from)
     }
@@ -190,7 +188,8 @@ impl<'a> Reader<'a> {
         self.shared().map(Value)
     }
 
-    /// A count of things that take at least `least` bytes each: never more than can be there.
+    /// Reads a number of items that take at least `least` bytes each. Fails if that many cannot fit
+    /// in the remaining input, which bounds the caller's allocation.
     pub(crate) fn count(&mut self, least: usize) -> Result<usize, Malformed> {
         let count = usize::try_from(self.u32()?).map_err(|_| Malformed::Short)?;
         if count > self.rest.len() / least {
@@ -200,7 +199,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Nothing may follow.
+    /// Fails if any input remains.
     pub(crate) const fn end(&self) -> Result<(), Malformed> {
         if self.rest.is_empty() {
             Ok(())

@@ -1,4 +1,4 @@
-//! A key and its value, with hashes that are kept up to date.
+//! A key and its value, with an incrementally maintained hash.
 
 use std::sync::Arc;
 
@@ -6,20 +6,21 @@ use crate::hash::{WORD, mix, step, whole_words};
 
 const START: u64 = 0xcbf2_9ce4_8422_2325;
 
-/// So many bytes of key and value lie in an entry itself, which is one cache line then.
+/// The maximum combined length of a key and value that are stored inline. It makes an entry exactly
+/// one cache line.
 const INLINE: usize = 45;
 
 /// A key with its value.
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     stored: Stored,
-    /// The hash of the value's whole words, so that appending goes on from it.
+    /// The hash state after the value's complete words, from which an append continues.
     words: u64,
     /// The hash of key and value.
     pub(super) hash: u64,
 }
 
-/// The key, which is `key` bytes long, and behind it the value.
+/// The key followed by the value. The field `key` is the key's length.
 #[derive(Clone, Debug)]
 enum Stored {
     Inline {
@@ -27,12 +28,12 @@ enum Stored {
         end: u8,
         bytes: [u8; INLINE],
     },
-    /// Copies of the store share it until one of them changes it.
+    /// Clones of the store share the bytes until one of them changes the value.
     Shared { key: usize, bytes: Arc<Vec<u8>> },
 }
 
 impl Entry {
-    /// Of a key that has no value yet.
+    /// Creates an entry with an empty value and a hash of 0.
     pub(super) fn new(key: &[u8]) -> Self {
         Self {
             stored: Stored::of(key, &[], &[]),
@@ -41,7 +42,7 @@ impl Entry {
         }
     }
 
-    /// The key and the value.
+    /// Returns the key and the value.
     #[inline]
     pub(super) fn pair(&self) -> (&[u8], &[u8]) {
         match &self.stored {
@@ -60,14 +61,16 @@ impl Entry {
         self.pair().1
     }
 
-    /// Keeps so many bytes of the value, none or all, and puts these behind them. The key has this hash.
+    /// Keeps the first `kept` bytes of the value, and appends `suffix`. `kept` must be 0 or the
+    /// value's length.
     #[inline]
     pub(super) fn splice(&mut self, key_hash: u64, kept: usize, suffix: &[u8]) {
         if !self.stored.splice(kept, suffix) {
             let (key, value) = self.pair();
             self.stored = Stored::of(key, &value[..kept], suffix);
         }
-        // A value that is new is hashed where it comes from: what was written just now is slow to read.
+        // A new value is hashed from `suffix`, because reading back bytes that were just stored is
+        // slow.
         let (words, rest) = match kept {
             0 => whole_words(START, suffix),
             _ => whole_words(self.words, &self.value()[kept - kept % WORD..]),
@@ -102,7 +105,7 @@ impl Stored {
         Self::Inline { key, end, bytes }
     }
 
-    /// Changes the value where it is, if there is room and nobody shares it. Says whether it did.
+    /// Changes the value in place if it fits and is not shared. Returns whether it did.
     #[inline]
     fn splice(&mut self, kept: usize, suffix: &[u8]) -> bool {
         match self {
@@ -119,7 +122,7 @@ impl Stored {
                     return false;
                 };
                 bytes.truncate(*key + kept);
-                // Room to grow is for what is appended to.
+                // Only appends get spare capacity.
                 bytes.reserve_exact(if kept == 0 { suffix.len() } else { 0 });
                 bytes.extend_from_slice(suffix);
             }
@@ -128,7 +131,7 @@ impl Stored {
     }
 }
 
-/// The hash of a key.
+/// Returns the hash of a key.
 pub(super) fn hash(key: &[u8]) -> u64 {
     let (words, rest) = whole_words(START, key);
     step(words, rest).wrapping_add(key.len() as u64)
@@ -140,13 +143,13 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn an_entry_is_a_cache_line() {
+    fn entry_is_one_cache_line() {
         assert_eq!(size_of::<Entry>(), 64);
     }
 
     proptest! {
         #[test]
-        fn a_value_is_the_same_wherever_it_lies_and_however_it_came(
+        fn value_and_hash_are_independent_of_storage_and_history(
             key in prop::collection::vec(any::<u8>(), 0..50),
             steps in prop::collection::vec(
                 (any::<bool>(), any::<bool>(), prop::collection::vec(any::<u8>(), 0..30)),

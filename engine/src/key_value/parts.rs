@@ -1,40 +1,43 @@
-//! Entries in parts, which copies share until one of them changes a part: a copy costs a pointer for each
-//! part, and the first change of a part behind it that part.
+//! An ordered map of entries in copy-on-write chunks. A clone copies one pointer per chunk, and the
+//! first change to a shared chunk copies that chunk.
 
 use std::sync::Arc;
 
 use super::entry::Entry;
 
-/// A part has at most so many entries, unless their keys have equal hashes.
+/// The maximum number of entries in a chunk, unless their keys have equal hashes.
 const MOST: usize = 64;
 
-/// Entries in order of their keys' hashes, which are quickly compared, and then of the keys: nobody gains by
-/// keys that collide.
+/// Entries sorted by key hash, which is fast to compare, and then by key. Colliding keys therefore
+/// still cost only a binary search.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Parts {
     all: Vec<Part>,
-    /// By the highest byte, which is all that some dozen parts differ in.
+    /// Chunk indexes by the hash's highest byte, which is enough to tell a few dozen chunks apart.
     hints: Hints<7>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Part {
-    /// No hash in it is lower, and all in the part before are; 0 in the first part.
+    /// The lower bound of the chunk's hashes, which is above every hash of the previous chunk. It
+    /// is 0 in the first chunk.
     first: u64,
     pairs: Arc<Pairs>,
 }
 
-/// The hashes of the keys lie side by side: a search looks at nothing else.
+/// The entries of a chunk. The key hashes have their own vector, so that a search touches less
+/// memory.
 #[derive(Clone, Debug, Default)]
 struct Pairs {
     hashes: Vec<u64>,
     all: Vec<Entry>,
-    /// The highest bytes are alike within a part, and the lowest tell little.
+    /// Entry indexes by a middle byte of the hash. The high bytes are similar within a chunk, and
+    /// the low bytes are poorly mixed.
     hints: Hints<4>,
 }
 
-/// By one byte of a hash, the place at which the last change with that byte was made. It is checked, and mostly
-/// spares a search, in which each look waits for the one before.
+/// A cache from byte `BYTE` of a hash to the index of the last change with that byte. The caller
+/// verifies the hint. A hit saves a binary search, whose loads depend on each other.
 #[derive(Clone, Debug)]
 struct Hints<const BYTE: usize>([u8; 256]);
 
@@ -55,14 +58,14 @@ impl<const BYTE: usize> Hints<BYTE> {
 }
 
 impl Parts {
-    /// The entry of a key, which has this hash.
+    /// Returns the entry of `key`, whose hash is `hash`.
     pub(super) fn get(&self, hash: u64, key: &[u8]) -> Option<&Entry> {
         let pairs = &self.all[self.part_of(hash)?].pairs;
         let at = pairs.find(hash, key).ok()?;
         Some(&pairs.all[at])
     }
 
-    /// The entry of a key, which is made where there is none.
+    /// Returns the entry of `key`, after inserting an empty one if the key is absent.
     #[inline]
     pub(super) fn entry(&mut self, hash: u64, key: &[u8]) -> &mut Entry {
         let mut part = self.part_of(hash).unwrap_or_else(|| {
@@ -93,7 +96,7 @@ impl Parts {
         &mut pairs.all[at]
     }
 
-    /// Takes the entry of a key out.
+    /// Removes and returns the entry of `key`.
     pub(super) fn remove(&mut self, hash: u64, key: &[u8]) -> Option<Entry> {
         let part = self.part_of(hash)?;
         let parts = &mut self.all;
@@ -110,22 +113,22 @@ impl Parts {
         Some(gone)
     }
 
-    /// How many parts there are.
+    /// Returns the number of chunks.
     pub(super) fn len(&self) -> usize {
         self.all.len()
     }
 
-    /// The entries of a part; none behind the last.
+    /// Returns the entries of chunk `number`, or an empty slice if there is no such chunk.
     pub(super) fn part(&self, number: usize) -> &[Entry] {
         self.all.get(number).map_or(&[], |part| &part.pairs.all)
     }
 
-    /// All entries, in order.
+    /// Returns all entries in order.
     fn iter(&self) -> impl Iterator<Item = &Entry> {
         self.all.iter().flat_map(|part| &part.pairs.all)
     }
 
-    /// The part that a hash belongs to; none when there are no parts.
+    /// Returns the index of the chunk for `hash`, or `None` if the map is empty.
     fn part_of(&self, hash: u64) -> Option<usize> {
         let reaches = |part: &Part| part.first <= hash;
         let hinted = self.hints.of(hash);
@@ -138,7 +141,7 @@ impl Parts {
     }
 }
 
-/// Where they are cut depends on how they came.
+/// Compares only the entries, because chunk boundaries depend on insertion order.
 impl PartialEq for Parts {
     fn eq(&self, other: &Self) -> bool {
         self.iter().eq(other.iter())
@@ -148,7 +151,7 @@ impl PartialEq for Parts {
 impl Eq for Parts {}
 
 impl Part {
-    /// Takes the upper half out; nothing when the hashes up to there are equal.
+    /// Splits off the upper half. Returns `None` if all hashes up to the middle are equal.
     fn split(&mut self) -> Option<Self> {
         let hashes = &self.pairs.hashes;
         let first = hashes[hashes.len() / 2];
@@ -170,7 +173,7 @@ impl Part {
 }
 
 impl Pairs {
-    /// Where a key is, or where it belongs.
+    /// Returns the index of `key`, or as the error the index at which to insert it.
     fn find(&self, hash: u64, key: &[u8]) -> Result<usize, usize> {
         let hinted = self.hints.of(hash);
         if self.hashes.get(hinted) == Some(&hash) && self.all[hinted].key() == key {
@@ -180,7 +183,7 @@ impl Pairs {
         if self.hashes.get(at) != Some(&hash) {
             return Err(at);
         }
-        // Mostly it is the only one with this hash.
+        // Usually only one key has this hash.
         if self.all[at].key() == key {
             return Ok(at);
         }
@@ -197,7 +200,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Keys by their hashes, and parts that may be cut anywhere.
+    /// Whether the keys are sorted, and every chunk is non-empty and within its bounds.
     fn is_sound(parts: &Parts) -> bool {
         let in_place = parts.all.iter().enumerate().all(|(at, part)| {
             let next = parts.all.get(at + 1).map_or(u64::MAX, |next| next.first);
@@ -217,7 +220,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn they_do_what_a_map_does(
+        fn behaves_like_a_btree_map(
             steps in prop::collection::vec((0u8..4, 0u64..300, 0u8..3), 0..2000),
         ) {
             let (mut parts, mut map) = (Parts::default(), BTreeMap::new());
@@ -241,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_shares_what_neither_has_changed() {
+    fn clone_shares_unchanged_chunks() {
         let mut parts = Parts::default();
         for hash in 0..1000 {
             parts.entry(hash, b"x");

@@ -1,11 +1,8 @@
-//! Snapshots on files. A snapshot is written under a `new-` name, a group of sectors at a time, synced,
-//! renamed to `snap-N`, and counts once the directory is synced. The two newest are kept: when one is
-//! damaged, the other and the longer log behind it do as well.
+//! Snapshot files, whose format the parent module specifies.
 //!
-//! Sector 0 is the header: checksum of the rest of the sector, magic `SSN1`, the state's length, the
-//! snapshot's number, the first slot that it does not contain, and the segment and group with which the
-//! log goes on behind it (u64 each), then the identity. The state follows in sectors as a group of the
-//! log has them, bound to their place.
+//! A snapshot is written under a `new-` name, one group of sectors at a time, then synced and
+//! renamed to `snap-`. It is durable once the directory is synced. The two newest snapshots are
+//! kept, so that the older one and the log after it can replace a corrupt newer one.
 
 use std::sync::Arc;
 
@@ -25,31 +22,34 @@ use crate::probe::Probe;
 use crate::snapshot::Snapshot;
 use crate::time::{Mono, Now};
 
-/// What marks the sectors of a snapshot: no segment of the log has such a number.
+/// The bit that distinguishes a snapshot's number from a segment's in sector checksums.
 pub(crate) const PLACE: u64 = 1 << 63;
-/// Sectors in a group, which is written in one step; few in tests, whose snapshots are small.
+/// The number of sectors in a group, which is the unit of writing. Small in tests.
 const SECTORS: u32 = if cfg!(test) { 3 } else { 256 };
-/// Bytes of the state in them.
+/// The bytes of state in a full group.
 const GROUP: usize = SECTORS as usize * sector::PAYLOAD;
-/// Each time that so many groups were written they are synced, 4 MiB: the log's syncs wait behind one of all of a
-/// large state.
+/// The number of groups (4 MiB) between two fsyncs. A single fsync of a large snapshot would stall
+/// the log's fsyncs.
 const SYNCED: u32 = if cfg!(test) { 2 } else { 32 };
-/// So many are kept, and nothing of the log goes before there are so many.
+/// The number of snapshots to keep. The log is not compacted until this many exist.
 pub(crate) const KEPT: usize = 2;
 
 pub(crate) const PREFIX: &str = "snap-";
 pub(crate) const NEW: &str = "new-";
 
-/// Where the log goes on behind a snapshot.
+/// The position in the log at which replay starts after a snapshot.
+///
+/// An assertion prints the `Debug` form, so the names of the type and its fields affect failure
+/// fingerprints.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub(crate) struct Base {
-    /// No segment below is needed.
+    /// The first segment that is needed.
     pub segment: u64,
-    /// The first group in it.
+    /// The first group of that segment.
     pub group: u64,
 }
 
-/// A snapshot in its file.
+/// The content of a snapshot file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Filed {
     pub number: u64,
@@ -58,7 +58,7 @@ pub(crate) struct Filed {
 }
 
 impl Filed {
-    /// The first sector of its file.
+    /// Encodes the file's header sector.
     fn header(&self, identity: &Identity) -> Vec<u8> {
         let mut out = vec![0; SECTOR];
         out[4..8].copy_from_slice(sector::SNAPSHOT);
@@ -77,13 +77,13 @@ impl Filed {
         out
     }
 
-    /// How many groups its state takes.
+    /// Returns the number of groups that the state occupies.
     fn groups(&self) -> u32 {
         let groups = self.snapshot.state.len().div_ceil(GROUP);
         u32::try_from(groups).expect("a snapshot has less than 2^40 bytes")
     }
 
-    /// Appends the sectors of a group; they count from 0.
+    /// Appends the sectors of the group with index `group`, counted from 0.
     fn put_group(&self, group: u32, out: &mut Vec<u8>) {
         let piece = self.snapshot.state.chunks(GROUP).nth(group as usize);
         let (place, first) = (PLACE | self.number, 1 + group * SECTORS);
@@ -92,7 +92,8 @@ impl Filed {
         sector::put_group(out, place, first, group, synced, piece);
     }
 
-    /// Reads the file of this number; none when it is damaged.
+    /// Decodes snapshot file `number`. Returns `None` if it is corrupt, and an error if it has an
+    /// unknown format.
     pub(crate) fn read(number: u64, bytes: &[u8]) -> Option<Result<(Identity, Self), Foreign>> {
         let (header, rest) = bytes.split_at_checked(SECTOR)?;
         if !sector::is_sealed(header) {
@@ -121,8 +122,8 @@ impl Filed {
     }
 }
 
-/// From where the log has to stay, of where it goes on behind each snapshot, oldest first: all of it
-/// before there are enough of them.
+/// Returns the position from which the log must be kept, given the replay positions of the
+/// snapshots, oldest first. With fewer than [`KEPT`] snapshots, the whole log is kept.
 pub(crate) fn needed_from(mut bases: impl ExactSizeIterator<Item = Base>) -> Base {
     let enough = bases.len() >= KEPT;
     bases.next().filter(|_| enough).unwrap_or_default()
@@ -132,26 +133,26 @@ fn file(number: u64) -> FileName {
     name(PREFIX, number)
 }
 
-/// Keeps the snapshots of a node.
+/// Writes a node's snapshot files and removes the old ones.
 #[derive(Clone, Debug)]
 pub(crate) struct Archive {
     identity: Identity,
-    /// The number of the next one.
+    /// The number of the next snapshot file.
     number: u64,
-    /// What is durable, oldest first.
+    /// The durable snapshots, oldest first.
     kept: Vec<Kept>,
     work: Option<Work>,
     backoff: Backoff,
 }
 
-/// A snapshot that is durable.
+/// The metadata of a durable snapshot.
 #[derive(Clone, Copy, Debug)]
 struct Kept {
     number: u64,
     base: Base,
-    /// Groups of sectors that its state takes.
+    /// The number of groups that the state occupies.
     groups: u64,
-    /// The length of its file.
+    /// The length of the file in bytes.
     bytes: u64,
 }
 
@@ -166,18 +167,18 @@ impl From<&Filed> for Kept {
     }
 }
 
-/// A snapshot that is to be made durable.
+/// A snapshot that is being written.
 #[derive(Clone, Debug)]
 struct Work {
     filed: Filed,
-    /// How many steps were begun: one for each group, and a last one for the name.
+    /// The number of steps started. Each group is one step, and the rename is the last.
     begun: u32,
-    /// The last one that was; none while another attempt is waited for.
+    /// The current step, or `None` while backing off after a failure.
     script: Option<Script>,
 }
 
 impl Work {
-    /// Begins the next step. Says whether there was one left.
+    /// Starts the next step. Returns `false` if none is left.
     fn go_on(&mut self, identity: &Identity, disk: &mut Disk<'_>) -> bool {
         let (filed, step) = (&self.filed, self.begun);
         let new = name(NEW, filed.number);
@@ -208,28 +209,29 @@ impl Work {
         true
     }
 
-    /// Whether the last step was begun: all groups are written.
+    /// Whether all groups are written and the last step has started.
     fn is_written(&self) -> bool {
         self.begun > self.filed.groups().max(1)
     }
 }
 
-/// Writes sectors, from this one on.
+/// Returns the operation that writes `data` at sector `sector` of `file`.
 pub(crate) fn write(file: FileName, sector: u32, data: Vec<u8>) -> DiskOp {
     let (offset, data) = (u64::from(sector) * SECTOR as u64, Arc::from(data));
     DiskOp::Write { file, offset, data }
 }
 
-/// A snapshot is durable.
+/// Reports that a snapshot of the slots below `below` is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Archived {
     pub below: Slot,
-    /// What the log has to keep from.
+    /// The position from which the log must be kept.
     pub base: Base,
 }
 
 impl Archive {
-    /// Goes on with what a boot found intact, oldest first. `number` is above that of any file.
+    /// Takes over the intact snapshots that recovery `found`, oldest first. `number` must be above
+    /// the number of every existing file.
     pub(crate) fn open(identity: Identity, number: u64, found: &[Filed]) -> Self {
         Self {
             identity,
@@ -240,8 +242,8 @@ impl Archive {
         }
     }
 
-    /// Makes a snapshot durable, in place of one that is not yet. The log goes on behind it from
-    /// `base`.
+    /// Starts to write a snapshot whose replay starts at `base`. Cancels a snapshot that is still
+    /// being written.
     pub(crate) fn save<P: Probe>(
         &mut self,
         snapshot: Snapshot,
@@ -262,7 +264,8 @@ impl Archive {
         self.write(disk);
     }
 
-    /// Takes a completion, if it is one of its own.
+    /// Handles a completion, and reports the snapshot once it is durable. Ignores the operations of
+    /// other components.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
@@ -309,23 +312,24 @@ impl Archive {
         Some(Archived { below, base })
     }
 
-    /// Whether one is to be made durable.
+    /// Whether a snapshot is being written or awaits a retry.
     pub(crate) const fn saves(&self) -> bool {
         self.work.is_some()
     }
 
-    /// Holds what is true between any two steps.
+    /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
         let idle = self.work.as_ref().is_some_and(|work| work.script.is_none());
         contract!(
             probe,
             ASnapshotIsTriedAgain,
             !idle || self.backoff.until().is_some(),
-            "a snapshot could not be written, and nobody waits to repeat that"
+            "a write of a snapshot failed, but no retry is scheduled"
         );
     }
 
-    /// The files that it has, or may have: what is being written has one of two names.
+    /// Returns the snapshot files that exist or may exist. A snapshot that is being written is
+    /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
         let writes = self.work.as_ref().and_then(|work| work.script.as_ref());
         let made = writes.map(|_| self.number - 1).into_iter();
@@ -334,13 +338,13 @@ impl Archive {
         kept.chain(made).map(file).chain(half_made)
     }
 
-    /// Where the log goes on behind the oldest snapshot.
+    /// Returns where replay starts after the oldest snapshot.
     pub(crate) fn oldest(&self) -> Option<Base> {
         self.kept.first().map(|kept| kept.base)
     }
 
-    /// The size of the newest snapshot's file in bytes, and where the log continues behind it. Both are zero if
-    /// there is none.
+    /// Returns the size of the newest snapshot's file in bytes, and where replay starts after it.
+    /// Both are zero if there is no snapshot.
     pub(crate) fn newest(&self) -> (u64, Base) {
         let newest = self.kept.last();
         newest.map_or_else(Default::default, |kept| (kept.bytes, kept.base))
@@ -352,13 +356,14 @@ impl Archive {
         numbers.is_some_and(|(other, newest)| other < newest.number)
     }
 
-    /// Cancels a snapshot that reaches beyond `slot` and waits for a retry. Returns whether there was one.
+    /// Cancels a snapshot that reaches beyond `slot` and awaits a retry. Returns whether there was
+    /// one.
     pub(crate) fn cancel_failed_above(&mut self, slot: Slot) -> bool {
         let is_it = |work: &mut Work| work.script.is_none() && work.filed.snapshot.below > slot;
         self.work.take_if(is_it).is_some()
     }
 
-    /// Removes all snapshots but the newest, and returns where the log continues behind that one.
+    /// Removes all snapshots but the newest, and returns where replay starts after that one.
     pub(crate) fn keep_newest_only(&mut self, disk: &mut Disk<'_>) -> Option<Base> {
         let older = self.kept.len().checked_sub(1)?;
         for kept in self.kept.drain(..older) {
@@ -367,7 +372,7 @@ impl Archive {
         self.oldest()
     }
 
-    /// What is durable.
+    /// Returns the snapshots to scrub: all durable ones.
     pub(crate) fn cold(&self) -> impl Iterator<Item = Cold> {
         self.kept.iter().map(|kept| Cold {
             file: file(kept.number),
@@ -375,20 +380,20 @@ impl Archive {
         })
     }
 
-    /// Whether the snapshot in this file is one of those that are kept.
+    /// Whether `found` is the file of a retained snapshot.
     pub(crate) fn counts(&self, found: FileName) -> bool {
         self.kept.iter().any(|kept| file(kept.number) == found)
     }
 
-    /// A snapshot is damaged: nothing of the log is forgotten for its sake any more. Says whether there
-    /// is such a one.
+    /// Stops counting a corrupt snapshot as retained, so that no compaction relies on it. Returns
+    /// whether it was retained.
     pub(crate) fn distrust(&mut self, damaged: FileName) -> bool {
         let had = self.kept.len();
         self.kept.retain(|kept| file(kept.number) != damaged);
         self.kept.len() < had
     }
 
-    /// Makes another attempt when it is time for it.
+    /// Retries a failed snapshot if its backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Now, disk: &mut Disk<'_>) {
         if self.backoff.over(now.mono) {
             self.write(disk);
@@ -399,13 +404,13 @@ impl Archive {
         self.backoff.until()
     }
 
-    /// Roughly the bytes that wait here.
+    /// Returns the size of the snapshot that is being written, in bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         let state = self.work.as_ref().map(|work| &work.filed.snapshot.state);
         state.map_or(0, |state| state.len() as u64)
     }
 
-    /// Begins to write, in a new file.
+    /// Starts to write the pending snapshot to a new file.
     fn write(&mut self, disk: &mut Disk<'_>) {
         if let Some(work) = &mut self.work {
             (work.filed.number, work.begun) = (self.number, 0);
@@ -414,7 +419,7 @@ impl Archive {
         }
     }
 
-    /// Gives up what is being written.
+    /// Abandons the current attempt and removes its file.
     fn abandon<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         self.backoff.interrupt();
         let script = self.work.as_mut().and_then(|work| work.script.take());
@@ -437,7 +442,7 @@ mod tests {
     use synod_port::files::DiskOk;
 
     #[test]
-    fn little_waits_for_each_sync_of_a_large_state() {
+    fn large_snapshot_bounds_the_bytes_per_fsync() {
         let (mut ops, mut out, mut probe) = (Ops::default(), Outputs::new(), Full::default());
         let mut archive = Archive::open(Identity::SOME, 1, &[]);
         let snapshot = Snapshot::new(Slot(1), vec![1; 20 * GROUP]);
@@ -446,7 +451,7 @@ mod tests {
         let (mut waiting, mut most) = (0, 0);
         while archive.saves() {
             let Output::Disk { op, what } = out.remove(0) else {
-                panic!("an archive asks only for disk operations");
+                panic!("expected only disk operations");
             };
             match what {
                 DiskOp::Write { data, .. } => waiting += data.len(),
@@ -462,7 +467,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract ASnapshotIsTriedAgain")]
-    fn a_snapshot_that_nobody_tries_to_write_again_breaks_a_contract() {
+    fn failed_snapshot_without_a_retry_fails_an_assertion() {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut archive = Archive::open(Identity::SOME, 1, &[]);
@@ -474,7 +479,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_reads_back_and_damage_is_seen() {
+    fn snapshot_round_trips_and_corruption_is_detected() {
         let filed = Filed {
             number: 7,
             base: Base {
@@ -489,7 +494,11 @@ mod tests {
         assert_eq!(Filed::read(7, &bytes), Some(Ok((Identity::SOME, filed))));
         assert_eq!(Filed::read(8, &bytes), None, "under another name");
         for length in 0..bytes.len() {
-            assert_eq!(Filed::read(7, &bytes[..length]), None, "cut to {length}");
+            assert_eq!(
+                Filed::read(7, &bytes[..length]),
+                None,
+                "truncated to {length}"
+            );
         }
         for at in 0..bytes.len() {
             let mut bad = bytes.clone();

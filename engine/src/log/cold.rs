@@ -1,23 +1,23 @@
-//! What nobody reads while the node runs, and what should be in it.
+//! The files that the scrubber verifies. Nothing else reads them while the node runs.
 
 use std::ops::Range;
 
 use synod_port::files::FileName;
 
-/// A file that should be intact.
+/// A file that should be intact, and its expected content.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Cold {
     pub file: FileName,
     pub holds: Holds,
 }
 
-/// What is in it.
+/// The expected content of a file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Holds {
-    /// The segment of this number, with these groups.
+    /// A segment: its number and the groups that it holds.
     Segment(u64, Range<u64>),
-    /// The snapshot of this number, with these groups.
+    /// A snapshot: its number and the groups that it holds.
     Snapshot(u64, Range<u64>),
-    /// A copy of the promise, written so many times.
+    /// A promise copy whose write counter is at least this number.
     Promise(u64),
 }

@@ -1,5 +1,5 @@
-//! How the log asks for disk operations: one by one, or as a script of which each waits for the one
-//! before. Files that nothing rests on are removed here, until they are gone.
+//! Submission of disk operations, singly or as a sequential [`Script`], and background removal of
+//! obsolete files.
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 
@@ -7,27 +7,29 @@ use crate::io::{Output, Sink};
 use crate::log::backoff::Backoff;
 use crate::time::Mono;
 
-/// A node's operations: numbers them, and knows the files that are to go. Nothing rests on those and nobody
-/// waits for that, so it is asked for until it has succeeded.
+/// Allocates operation ids and tracks the removal of obsolete files.
+///
+/// Nothing waits for a removal, and a failed one is retried until it succeeds.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ops {
     last: u64,
-    /// Files that go once this operation has ended, which could make them anew.
+    /// Files to remove once the given operation has completed. Removing one earlier could let that
+    /// operation create it again.
     given_up: Vec<(OpId, FileName)>,
     removing: Vec<(OpId, FileName)>,
-    /// Their removal failed.
+    /// Files whose removal failed and awaits a retry.
     left: Vec<FileName>,
     backoff: Backoff,
 }
 
 impl Ops {
-    /// When to ask again for what failed.
+    /// Returns the time at which failed removals are retried.
     pub(crate) const fn deadline(&self) -> Option<Mono> {
         self.backoff.until()
     }
 }
 
-/// Puts operations into a step's outputs.
+/// Submits disk operations by appending them to the outputs of the current step.
 pub(crate) struct Disk<'a> {
     ops: &'a mut Ops,
     out: &'a mut dyn Sink,
@@ -38,7 +40,7 @@ impl<'a> Disk<'a> {
         Self { ops, out }
     }
 
-    /// Asks for an operation.
+    /// Submits an operation and returns its id.
     pub(crate) fn submit(&mut self, what: DiskOp) -> OpId {
         self.ops.last += 1;
         let op = OpId(self.ops.last);
@@ -46,20 +48,21 @@ impl<'a> Disk<'a> {
         op
     }
 
-    /// Removes a file that nothing rests on.
+    /// Removes an obsolete file, retrying until it is gone.
     pub(crate) fn remove(&mut self, file: FileName) {
         let op = self.submit(DiskOp::Remove(file));
         self.ops.removing.push((op, file));
     }
 
-    /// Gives up a script that may make these files.
+    /// Abandons `script`, and removes the `files` that it may have created once its running
+    /// operation has completed.
     pub(crate) fn give_up(&mut self, script: &Script, files: impl IntoIterator<Item = FileName>) {
         for file in files {
             self.remove_after(script.op, file);
         }
     }
 
-    /// Removes a file once the operation that is running on it, if any, has ended.
+    /// Removes `file` once the `running` operation, if any, has completed.
     pub(crate) fn remove_after(&mut self, running: Option<OpId>, file: FileName) {
         match running {
             Some(running) => self.ops.given_up.push((running, file)),
@@ -67,7 +70,7 @@ impl<'a> Disk<'a> {
         }
     }
 
-    /// An operation has ended.
+    /// Updates the pending removals. Must be called for every completion.
     pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended) {
         let removing = &mut self.ops.removing;
         if let Some(at) = removing.iter().position(|(running, _)| *running == op) {
@@ -88,7 +91,7 @@ impl<'a> Disk<'a> {
         }
     }
 
-    /// Asks again for what failed, when it is time for it.
+    /// Retries the failed removals if their backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Mono) {
         if self.ops.backoff.over(now) {
             let left = std::mem::take(&mut self.ops.left);
@@ -97,49 +100,49 @@ impl<'a> Disk<'a> {
     }
 }
 
-/// Whether a file is gone after a removal that ended so.
+/// Whether a removal with this result leaves the file absent.
 const fn is_gone(ended: &Ended) -> bool {
     matches!(ended, Ok(_) | Err(DiskError::NotFound))
 }
 
-/// How a disk operation ended.
+/// The result of a disk operation.
 pub(crate) type Ended = Result<DiskOk, DiskError>;
 
-/// Operations that are done one after the other.
+/// A sequence of disk operations. Each is submitted when the previous one has succeeded.
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
     ops: Vec<DiskOp>,
     at: usize,
-    /// The one that is under way; none once it is over.
+    /// The running operation, or `None` once the script has finished or failed.
     op: Option<OpId>,
 }
 
-/// What a completion did to a script.
+/// The state of a [`Script`] after one of its operations has completed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Progress {
-    /// The step of this index is done, and the next one is under way.
+    /// The step with this index succeeded, and the next one was submitted.
     Step(usize),
-    /// All steps are done.
+    /// All steps succeeded.
     Done,
-    /// The step of this index failed, and nothing more is done.
+    /// The step with this index failed. The remaining steps are not submitted.
     Failed(usize),
 }
 
 impl Script {
-    /// Starts with the first operation; there is at least one.
+    /// Submits the first of `ops`, which must not be empty.
     pub(crate) fn start(ops: Vec<DiskOp>, disk: &mut Disk<'_>) -> Self {
         let first = ops.first().expect("a script has at least one operation");
         let op = Some(disk.submit(first.clone()));
         Self { ops, at: 0, op }
     }
 
-    /// The operation of this step.
+    /// Returns the operation with index `step`.
     pub(crate) fn operation(&self, step: usize) -> &DiskOp {
         &self.ops[step]
     }
 
-    /// Takes a completion; none when it is not this script's. Removing what is not there counts as
-    /// done.
+    /// Handles a completion. Returns `None` if `op` does not belong to this script. Removing a file
+    /// that does not exist counts as success.
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
@@ -167,7 +170,7 @@ mod tests {
     use crate::io::Outputs;
     use crate::log::segment::log_name;
 
-    /// The files that are to go.
+    /// Returns the files whose removal is pending.
     fn doomed(ops: &Ops) -> Vec<FileName> {
         let removing = ops.removing.iter().map(|(_, file)| *file);
         let given_up = ops.given_up.iter().map(|(_, file)| *file);
@@ -175,7 +178,7 @@ mod tests {
         all.collect()
     }
 
-    /// What was asked to go, in order.
+    /// Returns the files whose removal was submitted, in order.
     fn removed(out: &Outputs) -> Vec<FileName> {
         let removed = out.iter().filter_map(|output| match output {
             Output::Disk {
@@ -188,13 +191,13 @@ mod tests {
     }
 
     #[test]
-    fn a_removal_that_fails_is_asked_for_again() {
+    fn failed_removal_is_retried() {
         let (mut ops, mut out) = (Ops::default(), Outputs::new());
         let mut disk = Disk::new(&mut ops, &mut out);
         disk.remove(log_name(1));
         disk.on_disk(Mono(5), OpId(1), &Err(DiskError::Io));
         assert_eq!(doomed(&ops), [log_name(1)]);
-        let later = ops.deadline().expect("it waits for another attempt");
+        let later = ops.deadline().expect("a retry is scheduled");
         let mut disk = Disk::new(&mut ops, &mut out);
         disk.on_deadline(later);
         disk.on_disk(later, OpId(2), &Err(DiskError::NotFound));
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_under_way_ends_before_its_file_goes() {
+    fn removal_waits_for_the_running_operation() {
         let (mut ops, mut out) = (Ops::default(), Outputs::new());
         let mut disk = Disk::new(&mut ops, &mut out);
         let script = Script::start(vec![DiskOp::Create(log_name(1))], &mut disk);

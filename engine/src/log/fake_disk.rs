@@ -1,5 +1,4 @@
-//! A disk in memory for the tests of the log: what was not synced may be lost, sector by sector and
-//! name by name.
+//! An in-memory disk for tests. A power loss may drop any unsynced sector or name operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +6,7 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 
 use crate::config::SECTOR;
 
-/// A small generator (SplitMix64), so that a test is a function of its seed.
+/// A small RNG (SplitMix64), so that a test is a function of its seed.
 #[derive(Clone, Debug)]
 pub(crate) struct Dice(pub u64);
 
@@ -26,14 +25,14 @@ impl Dice {
 
 #[derive(Clone, Debug, Default)]
 struct File {
-    /// As it reads now.
+    /// The content that a read returns.
     seen: Vec<u8>,
-    /// As it is on the media.
+    /// The durable content.
     media: Vec<u8>,
-    /// Sectors that the next sync writes.
+    /// The sectors that the next fsync makes durable.
     dirty: BTreeSet<usize>,
-    /// Sectors that a failed sync gave up: they read as new, are not on the media, and are not
-    /// written again.
+    /// The sectors that a failed fsync dropped. They read back as new, but are not durable, and no
+    /// later fsync writes them.
     lied: BTreeSet<usize>,
 }
 
@@ -44,24 +43,26 @@ enum NameOp {
     Rename(FileName, FileName, usize),
 }
 
-/// The disk.
+/// One directory of files, with injectable faults.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FakeDisk {
     files: Vec<File>,
     names: BTreeMap<FileName, usize>,
     durable: BTreeMap<FileName, usize>,
     pending: Vec<NameOp>,
-    /// Sectors in a block, which may be lost as a whole when the power goes while one of them is
-    /// written; 0, as 1: each is written alone.
+    /// The number of sectors in a block. A power loss while one sector is dirty may destroy the
+    /// rest of its block. 0 means 1.
     pub block: usize,
-    /// The next sync, and the next write, fails.
+    /// Whether the next fsync of a file or the directory fails.
     pub fail_sync: bool,
+    /// Whether the next write fails, after writing half of its sectors.
     pub fail_write: bool,
+    /// Whether creating and writing files fails with `NoSpace`.
     pub full: bool,
 }
 
 impl FakeDisk {
-    /// A disk with durable files.
+    /// Returns a disk on which `files` are durable.
     pub(crate) fn with(files: Vec<(FileName, Vec<u8>)>) -> Self {
         let mut disk = Self::default();
         for (at, (name, bytes)) in files.into_iter().enumerate() {
@@ -76,7 +77,7 @@ impl FakeDisk {
         disk
     }
 
-    /// What can be seen, file by file.
+    /// Returns the name and readable content of every file.
     pub(crate) fn image(&self) -> Vec<(FileName, Vec<u8>)> {
         self.names
             .iter()
@@ -84,7 +85,7 @@ impl FakeDisk {
             .collect()
     }
 
-    /// Does an operation.
+    /// Performs an operation.
     pub(crate) fn run(&mut self, op: &DiskOp) -> Result<DiskOk, DiskError> {
         match op {
             DiskOp::List => Ok(DiskOk::Names(self.names.keys().copied().collect())),
@@ -166,8 +167,8 @@ impl FakeDisk {
         }
     }
 
-    /// An operation that was under way when the process died: it was done or not, and of a write
-    /// any sectors are there.
+    /// Applies an operation that was running when the process crashed. A write leaves any subset of
+    /// its sectors, and any other operation may or may not take effect.
     pub(crate) fn tear(&mut self, op: &DiskOp, dice: &mut Dice) {
         let DiskOp::Write { file, offset, data } = op else {
             if dice.flip() {
@@ -185,7 +186,7 @@ impl FakeDisk {
         }
     }
 
-    /// The power goes: any subset of what was not synced is left.
+    /// Simulates a power loss: a random subset of the unsynced changes survives.
     pub(crate) fn cut_power(&mut self, dice: &mut Dice) {
         for file in &mut self.files {
             if dice.flip() {
@@ -213,9 +214,9 @@ impl FakeDisk {
         (self.fail_sync, self.fail_write, self.full) = (false, false, false);
     }
 
-    /// A byte goes bad.
+    /// Flips a bit of byte `at`, in both the readable and the durable content.
     pub(crate) fn rot(&mut self, name: FileName, at: usize) {
-        let file = self.file(name).expect("it is there");
+        let file = self.file(name).expect("the file exists");
         file.seen[at] ^= 1;
         file.media[at] ^= 1;
     }
@@ -260,7 +261,7 @@ impl File {
         self.seen.resize(length, 0);
     }
 
-    /// What is in the block of a sector that is being written, and is not written itself, may go.
+    /// Randomly zeroes the clean sectors that share a block with a dirty sector.
     fn lose_beside_dirty(&mut self, block: usize, dice: &mut Dice) {
         let blocks: BTreeSet<_> = self.dirty.iter().map(|sector| sector / block).collect();
         for torn in blocks.into_iter().filter(|_| dice.flip()) {
@@ -272,7 +273,7 @@ impl File {
         }
     }
 
-    /// A sector reaches the media.
+    /// Makes a sector durable.
     fn keep(&mut self, sector: usize) {
         let start = sector * SECTOR;
         let end = (start + SECTOR).min(self.seen.len()).min(self.media.len());

@@ -1,10 +1,8 @@
-//! A snapshot that a peer is sending, as far as it has come: a node that dies meanwhile goes on from there.
-//! Nothing rests on it. What is missing or damaged comes again, and a file that cannot be written goes.
+//! Stores the bytes received so far of a peer's snapshot, so that the transfer can resume after a
+//! restart. The parent module specifies the format.
 //!
-//! Sector 0 is the header: checksum of the rest of the sector, magic `SPT1`, then from byte 16 on the first
-//! slot that the snapshot does not contain, its length and its CRC-32C (u64 each), and the identity. What has
-//! come follows in sectors as a group of the log has them, bound to their place. The number of a group is
-//! the place of its first byte in the snapshot, from 1.
+//! Safety does not depend on the file. Missing or corrupt bytes are fetched again, and the file is
+//! removed if a write fails.
 
 use synod_port::files::{DiskOk, DiskOp, FileName, OpId};
 
@@ -18,48 +16,49 @@ use crate::log::segment::name;
 use crate::snapshot::{Name, Part};
 
 pub(crate) const PREFIX: &str = "part-";
-/// What marks its sectors: neither a segment nor a snapshot has such a number.
+/// The bit that distinguishes this file's number from a segment's or a snapshot's in sector
+/// checksums.
 const PLACE: u64 = 1 << 62;
-/// So many bytes are read at a time; few in tests.
+/// The maximum bytes in one read. Small in tests.
 const PIECE: u32 = if cfg!(test) { 700 } else { 1 << 30 };
 
-/// More bytes do not wait for a slow disk: the file is given up.
+/// The maximum bytes that are buffered for a slow disk. Beyond it, the file is abandoned.
 const WAITING_MAX: usize = if cfg!(test) { 1_500 } else { 1 << 22 };
 
-/// Keeps the parts of one snapshot.
+/// Maintains the `part-` file of at most one snapshot transfer.
 #[derive(Clone, Debug)]
 pub(crate) struct Fetched {
     identity: Identity,
     /// The number of the next file.
     number: u64,
-    /// The present one.
+    /// The current file and its number.
     file: Option<(u64, File)>,
-    /// A snapshot of all slots below is durable.
+    /// The first slot that is not in the newest durable snapshot.
     durable: Slot,
 }
 
 #[derive(Clone, Debug)]
 enum File {
-    /// Of an earlier boot: what was read so far, and the operation that reads on.
+    /// An earlier boot's file is being read: the bytes so far, and the running read.
     Old(Vec<u8>, OpId),
-    /// What comes is written behind what it has.
+    /// Received chunks are appended to the file.
     New(Growing),
 }
 
 #[derive(Clone, Debug)]
 struct Growing {
     of: Name,
-    /// The next sector.
+    /// The next sector to write.
     sector: u32,
-    /// Bytes of the snapshot that are written, or wait.
+    /// The number of snapshot bytes that are written or buffered.
     length: u64,
-    /// They wait for what is under way.
+    /// The bytes that are buffered until the running write has completed.
     waiting: Vec<u8>,
     script: Option<Script>,
 }
 
 impl Fetched {
-    /// Nothing has come. `number` is above that of any file.
+    /// Starts without a file. `number` must be above the number of every existing file.
     pub(crate) const fn new(identity: Identity, number: u64) -> Self {
         Self {
             identity,
@@ -69,14 +68,14 @@ impl Fetched {
         }
     }
 
-    /// Reads what an earlier boot left in the file of this number.
+    /// Starts to read file `number`, which an earlier boot left.
     pub(crate) fn read(&mut self, number: u64, disk: &mut Disk<'_>) {
         let op = disk.submit(piece(number, 0));
         self.file = Some((number, File::Old(Vec::new(), op)));
     }
 
-    /// Keeps what has come. The first bytes of a snapshot take the place of any other, unless that is still
-    /// read: then it may be the one that is fetched.
+    /// Appends a received chunk. The first chunk of a snapshot replaces the current file, unless
+    /// that file is still being read and so may hold the same snapshot.
     pub(crate) fn keep(&mut self, part: &Part, disk: &mut Disk<'_>) {
         if part.at == 0 && !matches!(self.file, Some((_, File::Old(..)))) {
             self.remove(disk);
@@ -103,7 +102,7 @@ impl Fetched {
         }
     }
 
-    /// Takes a completion. Tells what an earlier boot left, once it is read.
+    /// Handles a completion. Returns the content of an earlier boot's file once it has been read.
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
@@ -141,7 +140,8 @@ impl Fetched {
         None
     }
 
-    /// A snapshot of all slots below this one is durable.
+    /// Notes that a snapshot of the slots below `below` is durable, and removes the file if that
+    /// makes it obsolete.
     pub(crate) fn forget_below(&mut self, below: Slot, disk: &mut Disk<'_>) {
         self.durable = below;
         if let Some((_, File::New(growing))) = &self.file
@@ -151,12 +151,12 @@ impl Fetched {
         }
     }
 
-    /// The file that it has, or is making.
+    /// Returns the file that exists or is being created.
     pub(crate) fn file(&self) -> Option<FileName> {
         self.file.as_ref().map(|(number, _)| name(PREFIX, *number))
     }
 
-    /// Roughly the bytes that wait here.
+    /// Returns the number of buffered bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         match &self.file {
             Some((_, File::Old(read, _))) => read.len() as u64,
@@ -187,11 +187,11 @@ impl Fetched {
         growing.script = Some(Script::start(ops, disk));
     }
 
-    /// Gives up what has come: nothing rests on it.
+    /// Removes the file and discards the buffered bytes.
     pub(crate) fn remove(&mut self, disk: &mut Disk<'_>) {
         match self.file.take() {
             Some((number, File::New(growing))) if growing.script.is_some() => {
-                let script = growing.script.expect("it was just seen");
+                let script = growing.script.expect("the match guard checked it");
                 disk.give_up(&script, [name(PREFIX, number)]);
             }
             Some((number, _)) => disk.remove(name(PREFIX, number)),
@@ -201,7 +201,7 @@ impl Fetched {
 }
 
 impl Growing {
-    /// What waits, as the next sectors of its file.
+    /// Drains the buffer and encodes it as the next sectors of the file.
     fn sectors(&mut self, identity: &Identity, number: u64) -> Vec<u8> {
         let mut out = Vec::new();
         if self.sector == 0 {
@@ -217,7 +217,8 @@ impl Growing {
         let bytes = std::mem::take(&mut self.waiting);
         let mut at = self.length - bytes.len() as u64 + 1;
         for piece in bytes.chunks(GROUP_MAX as usize * PAYLOAD) {
-            let first = u32::try_from(out.len() / SECTOR).expect("it is as long as what waited");
+            let first =
+                u32::try_from(out.len() / SECTOR).expect("the buffer has less than 2^40 bytes");
             sector::put_group(&mut out, PLACE | number, self.sector + first, at, 0, piece);
             at += piece.len() as u64;
         }
@@ -225,7 +226,7 @@ impl Growing {
     }
 }
 
-/// The next bytes of a file of an earlier boot.
+/// Returns the operation that reads file `number` from `offset`.
 fn piece(number: u64, offset: usize) -> DiskOp {
     DiskOp::Read {
         file: name(PREFIX, number),
@@ -234,8 +235,8 @@ fn piece(number: u64, offset: usize) -> DiskOp {
     }
 }
 
-/// What the file of this number holds, up to the first sector that is damaged or of before; none when that
-/// is nothing.
+/// Decodes file `number` up to its first corrupt or stale sector. Returns `None` if no snapshot
+/// bytes precede that sector.
 fn parse(identity: &Identity, number: u64, bytes: &[u8]) -> Option<(Growing, Vec<u8>)> {
     let (header, rest) = bytes.split_at_checked(SECTOR)?;
     let is_sound = sector::is_sealed(header) && &header[4..8] == sector::PART;
@@ -305,12 +306,13 @@ mod tests {
             self.fetched.keep(&Part { of, at, bytes }, &mut disk);
         }
 
-        /// Does all that is asked of the disk.
+        /// Completes all disk operations. Returns the bytes of an earlier boot's file, if one was
+        /// read.
         fn settle(&mut self) -> Option<Vec<u8>> {
             let mut found = None;
             while !self.out.is_empty() {
                 let Output::Disk { op, what } = self.out.remove(0) else {
-                    panic!("only the disk is asked");
+                    panic!("expected only disk operations");
                 };
                 let ended = self.files.run(&what);
                 let mut disk = Disk::new(&mut self.ops, &mut self.out);
@@ -324,7 +326,7 @@ mod tests {
             found
         }
 
-        /// What the next boot finds in these bytes of the file.
+        /// Returns the snapshot bytes that a boot recovers from a file with this content.
         fn found_in(&mut self, bytes: &[u8]) -> Option<Vec<u8>> {
             let file = name(PREFIX, 1);
             self.files = FakeDisk::with(vec![(file, bytes.to_vec())]);
@@ -341,10 +343,10 @@ mod tests {
     }
 
     #[test]
-    fn what_has_come_is_found_up_to_the_first_damage_and_grows_from_there() {
+    fn transfer_resumes_at_the_first_corrupt_sector() {
         let mut host = Host::new();
         let state: Vec<u8> = (0..=255).cycle().take(3_000).collect();
-        // The second and the third wait for the first.
+        // The second and third chunks are buffered while the first is written.
         for (at, end) in [(0, 1_000), (1_000, 1_100), (1_100, 2_000)] {
             host.keep(at as u64, &state[at..end]);
         }
@@ -357,13 +359,13 @@ mod tests {
             torn[sector * SECTOR + 40] ^= 1;
             let found = host.found_in(&torn).unwrap_or_default();
             assert_eq!(found, state[..found.len()]);
-            // The header, or as much as is before the sector.
+            // Nothing is recovered without the header and the first data sector.
             assert_eq!(!found.is_empty(), sector > 1, "sector {sector}");
             if found.is_empty() {
                 assert_eq!(host.image(), []);
                 continue;
             }
-            // What was behind the damage is of before now, wherever it stands.
+            // The old sectors after the corrupt one are now stale and must be ignored.
             host.keep(found.len() as u64, &state[found.len()..found.len() + 500]);
             host.settle();
             let image = host.image();
@@ -373,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn it_goes_once_a_snapshot_of_as_much_is_durable_or_another_is_begun() {
+    fn file_is_removed_when_a_durable_snapshot_or_new_transfer_supersedes_it() {
         let mut host = Host::new();
         host.keep(0, &[1; 100]);
         host.settle();
@@ -387,17 +389,21 @@ mod tests {
         host.keep(0, &[2; 100]);
         assert_eq!(host.fetched.file(), Some(name(PREFIX, 2)));
         host.settle();
-        assert_eq!(below(&mut host, 8), 1, "the other one has taken its place");
+        assert_eq!(below(&mut host, 8), 1, "the new file replaces the old");
         host.keep(100, &[2; 100]);
-        assert_eq!(below(&mut host, 9), 0, "even while it is written");
+        assert_eq!(below(&mut host, 9), 0, "removed even during a write");
     }
 
     #[test]
-    fn a_slow_disk_does_not_make_it_a_second_copy_in_memory() {
+    fn buffer_stays_bounded_on_a_slow_disk() {
         let mut host = Host::new();
         let mut at = 0;
         while host.fetched.file().is_some() || at == 0 {
-            assert!(at < 10_000, "{} bytes wait", host.fetched.accounted_bytes());
+            assert!(
+                at < 10_000,
+                "{} bytes buffered",
+                host.fetched.accounted_bytes()
+            );
             host.keep(at, &[1; 1_000]);
             at += 1_000;
         }

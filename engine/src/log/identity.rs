@@ -1,25 +1,26 @@
-//! Whose files these are, and what their meaning rests on: every file says it.
+//! The identity in every file header: the node that owns the file, and the settings that determine
+//! how the log is interpreted.
 
 use crate::config::{Config, MEANING};
 use crate::ids::{ClusterId, NodeId};
 use crate::io::Halt;
 use crate::log::sector::u64_at;
 
-/// What the files of a node never change.
+/// The properties of a node that must stay the same for the lifetime of its files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Identity {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// How many nodes the cluster has: what a quorum is.
+    /// The number of nodes in the cluster, which determines the quorums.
     pub nodes: u8,
-    /// How many sessions are kept: whose commands of the log are done.
+    /// The session limit, which determines evictions and so which logged commands execute.
     pub sessions: u32,
-    /// The version of what the log means.
+    /// The version of the log's semantics. See [`MEANING`].
     pub meaning: u16,
 }
 
 impl Identity {
-    /// Somebody's, for tests.
+    /// An arbitrary identity for tests.
     #[cfg(test)]
     pub(crate) const SOME: Self = Self {
         cluster: ClusterId(1),
@@ -29,7 +30,7 @@ impl Identity {
         meaning: MEANING,
     };
 
-    /// The identity of no node.
+    /// The identity in the placeholder for a lost header. It matches no node.
     pub(crate) const UNKNOWN: Self = Self {
         cluster: ClusterId(0),
         node: NodeId(0),
@@ -38,7 +39,7 @@ impl Identity {
         meaning: MEANING,
     };
 
-    /// Where it stands in the first sector of a file.
+    /// The byte offset of the identity in the first sector of a file.
     const PLACE: usize = 56;
 
     pub(crate) fn of(config: &Config) -> Self {
@@ -51,7 +52,7 @@ impl Identity {
         }
     }
 
-    /// Whether the others are a quorum without this node.
+    /// Whether the other nodes form a quorum without this node.
     pub(crate) const fn others_elect(&self) -> bool {
         self.nodes > 2
     }
@@ -76,7 +77,7 @@ impl Identity {
         }
     }
 
-    /// Whether this node may go on with what another boot left behind.
+    /// Checks that a file with the identity `found` belongs to this node and configuration.
     pub(crate) fn accept(&self, found: Self) -> Result<(), Halt> {
         let of = |it: &Self| (it.cluster, it.node, it.meaning);
         if of(&found) != of(self) {

@@ -1,135 +1,247 @@
-//! The log on files. This page is the format, version 4; versions 2 and 3 are read as well.
+//! Durable storage: the log, the promise and snapshots.
 //!
-//! All integers are little-endian. Checksums are CRC-32C (Castagnoli). A sector is 512 bytes;
-//! sectors are atomic, writes are not. A block is what the disk writes as one, 512 to 4,096 bytes: a
-//! power loss may take what else is in a block that is being written.
+//! This page specifies the on-disk format and recovery. The format is version 4. Versions 2 and 3
+//! are still read.
 //!
-//! # Names
-//! `log-NNNNNNNN` (decimal, from 1) is a segment. `tmp-NNNNNNNN` is a segment that is being
-//! prepared; recovery removes it. `promise-a-NNNNNNNN` and `promise-b-NNNNNNNN` are the two copies
-//! of the promise; the number is the incarnation's generation of the pair. `snap-NNNNNNNN` is a
-//! snapshot, `new-NNNNNNNN` one that is being written; `archive` has their format. `part-NNNNNNNN` is one that a
-//! peer is sending, see `fetched`. `reserve-NNNNNNNN` holds disk space with zeros, see `reserve`. `halt-NNNNNNNN` says that the node has found two values chosen in that slot: it
-//! halts at each boot, until somebody who knows better removes the file.
+//! # Conventions
 //!
-//! # Identity
-//! Bytes 56..72 of the first sector of every file: cluster (u64), sessions that are kept (u32), node,
-//! nodes of the cluster, and the version of what the log means (u16). A boot that is configured otherwise, or gives
-//! the log another meaning, halts.
+//! - Integers are little-endian, checksums are CRC-32C (Castagnoli), and bytes that a table does
+//!   not list are zero.
+//! - A *sector* is 512 bytes. Writing one sector is atomic; writing several is not.
+//! - A *block* is the disk's unit of writing, 512 to 4,096 bytes. A power loss during a write may
+//!   destroy the other sectors of the same block.
+//! - *Synced* means covered by an fsync that succeeded.
+//! - A *boot* is one start of the node's process.
 //!
-//! # A segment
-//! Of the configured length, or as long as the record that needs it; zeroed, synced and named before
-//! use. Sector 0 is the header:
+//! # Files
 //!
-//! | bytes | what |
+//! A node has one directory. `N` is a decimal number, padded with zeros to eight digits.
+//!
+//! | name | content |
+//! |---|---|
+//! | `log-N` | A log segment. Numbers start at 1. |
+//! | `tmp-N` | A segment that is being prepared. Recovery removes it. |
+//! | `promise-a-N`, `promise-b-N` | The two copies of the promise. `N` is the pair's generation. |
+//! | `snap-N` | A snapshot. |
+//! | `new-N` | A snapshot that is being written. Recovery removes it. |
+//! | `part-N` | The bytes received so far of a peer's snapshot. |
+//! | `reserve-N` | Zeros that hold disk space for the next compaction. |
+//! | `halt-N` | Empty. The node found two different values chosen in slot `N`. |
+//!
+//! While a `halt-` file exists, every boot halts. Only an operator removes the file.
+//!
+//! ## Identity
+//!
+//! The first sector of every segment, promise copy and snapshot holds the node's identity:
+//!
+//! | bytes | content |
+//! |---|---|
+//! | 56..64 | cluster id |
+//! | 64..68 | session limit |
+//! | 68 | node id |
+//! | 69 | number of nodes in the cluster |
+//! | 70..72 | version of the log's semantics, that is, of the result of applying its commands |
+//!
+//! A boot halts if any of these differs from its own configuration or build.
+//!
+//! # The log
+//!
+//! The log is a sequence of *groups*. A group is the records that one write and one fsync make
+//! durable. Groups are numbered from 1, consecutively across segments. A group occupies consecutive
+//! sectors of one segment and starts on a block boundary, so no write touches a block that holds
+//! synced data.
+//!
+//! Only one group is written at a time. Its write completes before its fsync is submitted, and the
+//! fsync completes before the next group is written.
+//!
+//! ## Segments
+//!
+//! A segment has the configured length, or is longer if a record needs it. It is shorter while disk
+//! space is low, and for the first few segments after that or after a restart. A segment is
+//! prepared before use: it is created under a `tmp-` name, extended with zeros, given its header,
+//! synced and renamed to `log-`, and then the directory is synced.
+//!
+//! Sector 0 is the header:
+//!
+//! | bytes | content |
 //! |---|---|
 //! | 0..4 | checksum of 4..512 |
-//! | 4..8 | magic `SLG4`; `SLG2` and `SLG3` of earlier builds |
+//! | 4..8 | magic `SLG4` (`SLG2` and `SLG3` in earlier versions) |
 //! | 16..24 | segment number |
-//! | 24..32 | first: no group below this one is in this segment |
-//! | 32..40 | synced: the highest group known to be synced when this was written (0: none) |
-//! | 40..48 | cut: every group above it in *lower-numbered* segments is void (u64::MAX: none) |
-//! | 50..52 | sectors in the segment / 8; the file has exactly that length |
-//! | 52 | sectors in a block, as a power of two: 0 to 3 |
+//! | 24..32 | `first`: the segment holds no group below this one |
+//! | 32..40 | `synced`: the highest group known to be synced at the time of writing (0: none) |
+//! | 40..48 | `cut`: groups above it in *lower-numbered* segments are void (`u64::MAX`: none) |
+//! | 50..52 | sectors in the segment, divided by 8; the file has exactly this length |
+//! | 52 | base-2 logarithm of the sectors in a block: 0 to 3 |
 //! | 56..72 | identity |
-//! | 72..80 | previous: the segment that the log continues from (0: unknown) |
-//! | 80..88 | provisional since: during a repair, the first file number of that boot (otherwise 0) |
-//! | the rest | zero |
+//! | 72..80 | `previous`: the segment that the log continues from (0: unknown) |
+//! | 80..88 | `provisional_since`: during a repair, the first file number of that boot, else 0 |
 //!
-//! A segment is prepared ahead; when it cuts, its first group is `first`, and the content of the
-//! groups that it makes void is here, as far as it counts.
+//! A segment is prepared ahead of need, so its first group may be above `first`. A segment with a
+//! cut is the exception: its first group is `first`, and holds the records of the voided groups
+//! that are still valid.
 //!
-//! The other sectors each belong to a group. A *group* is what one sync covers; it starts on a
-//! fresh block, so that nothing is written beside what is synced. Its sectors are consecutive, and
-//! group numbers increase by one across segments, from 1. A group lies in one segment.
+//! Every other sector is all zeros or belongs to a group:
 //!
-//! | bytes | what |
+//! | bytes | content |
 //! |---|---|
-//! | 0..4 | checksum of 4..512, continued from the position, so a misdirected sector is bad |
-//! | 4..12 | group |
-//! | 12..20 | synced: the highest group known to be synced when this was written |
+//! | 0..4 | checksum of the sector's position followed by 4..512 |
+//! | 4..12 | group number |
+//! | 12..20 | `synced`: the highest group known to be synced at the time of writing |
 //! | 20..22 | index of this sector in its group, from 0 |
-//! | 22..24 | sectors in the group |
+//! | 22..24 | number of sectors in the group |
 //! | 24..26 | payload bytes used in this sector, at most 484 |
-//! | 26..28 | zero |
 //! | 28..512 | payload |
 //!
-//! The position is the segment number (8 bytes) and the sector's index in it (4 bytes).
+//! The position is the segment number (u64) and the sector's index in the segment (u32). A
+//! misdirected write therefore fails the checksum.
 //!
-//! The payloads of a group's sectors, joined, are a sequence of records: length (u32, of what
-//! follows), kind (u8), slot (u64), then for kind 1 (vote) ballot round (u64), ballot node (u8),
-//! value bytes; kind 2 (learned) value bytes; kind 3 (chosen below) the slot (u64) from which on no record before
-//! it is, which earlier builds leave out; kind 4 (installed) nothing.
+//! ## Records
 //!
-//! Only one group is written at a time: its write is complete before its sync is submitted, and its
-//! sync before the next group is written. So at most one group is above the watermark (the maximum
-//! of `synced` over all valid headers of segments and sectors that are not cut, and over the copies of the
-//! promise).
+//! The concatenated payloads of a group's sectors are a sequence of
+//! [`Record`](crate::record::Record)s. Each has the length of the rest of the record (u32), a kind
+//! (u8), a slot (u64) and a body:
+//!
+//! | kind | record | body |
+//! |---|---|---|
+//! | 1 | `Vote`, a phase 2 accept | ballot round (u64), ballot node (u8), value |
+//! | 2 | `Learned` | value |
+//! | 3 | `ChosenBelow` | `end` (u64), which earlier versions omit |
+//! | 4 | `Installed` | none |
+//!
+//! No accept or learned value that precedes a `ChosenBelow` record has a slot at or above its
+//! `end`.
+//!
+//! # The promise
+//!
+//! The promise has two copies, A and B. Each is a file of one sector that is overwritten in place:
+//!
+//! | bytes | content |
+//! |---|---|
+//! | 0..4 | checksum of 4..512 |
+//! | 4..8 | magic `SPR2` |
+//! | 8..16 | `synced`: the highest log group known to be synced at the time of writing (0: none) |
+//! | 16..24 | generation |
+//! | 24..32 | incarnation |
+//! | 32..40 | ballot round |
+//! | 40..48 | number of writes in this generation |
+//! | 48 | ballot node |
+//! | 50 | 0 in copy A, 1 in copy B; only earlier versions read it |
+//! | 56..72 | identity |
+//! | 72..80 | the segment that holds group `synced` (0: unknown) |
+//!
+//! A promise is durable once A has been written and synced, and then B.
+//!
+//! Every boot, and every failed write or fsync of a copy, creates a new pair with the next
+//! generation. The node writes and syncs both copies, syncs the directory, removes all older pairs
+//! and syncs the directory again. Only then does it send a reply that depends on the promise. Every
+//! intact copy is therefore at least as high as every promise that the node has sent.
+//!
+//! The copies are also rewritten, with the same ballot, when a segment gets its first synced group.
+//! From then on recovery detects the loss of that segment.
+//!
+//! # Snapshots
+//!
+//! A snapshot is written under a `new-` name, synced and renamed to `snap-`. It is durable once the
+//! directory is synced. Sector 0 is the header:
+//!
+//! | bytes | content |
+//! |---|---|
+//! | 0..4 | checksum of 4..512 |
+//! | 4..8 | magic `SSN1` |
+//! | 8..16 | length of the state in bytes |
+//! | 16..24 | snapshot number |
+//! | 24..32 | the first slot that is not in the snapshot |
+//! | 32..40 | the segment at which replay starts after this snapshot |
+//! | 40..48 | the first group of that segment |
+//! | 56..72 | identity |
+//!
+//! The state follows in the sector format of the log, in groups of 256 sectors that are numbered
+//! from 1. The checksum's position has `2^63 | N` in place of a segment number.
+//!
+//! A `part-` file lets a snapshot transfer resume after a restart. Safety does not depend on it.
+//! Its header has the checksum, the magic `SPT1`, the first slot that is not in the snapshot
+//! (16..24), the snapshot's length (24..32), its CRC-32C (32..40) and the identity. The received
+//! bytes follow in the sector format of the log, with `2^62 | N` in the position. A group's number
+//! is one more than the offset of its first byte in the snapshot.
 //!
 //! # Recovery
-//! Up to the watermark every group must be there and whole: anything else is damage. Above the watermark, a
-//! group with an all-zero sector is torn, and cut; one that is whole counts; any other bad sector is damage.
-//! Zeros of which one byte has gone bad are zeros still: no sector that was written has so few others. Of the
-//! last groups, gone with their file or zeroed in it, the log itself says nothing: the copies of the promise
-//! do, as far as it was synced when they were written. Then a new segment is prepared under a `tmp-` name:
-//! its header cuts at the watermark, and what counted above the watermark is written into it again. It is
-//! synced, renamed to `log-`, and the directory synced, before the replica answers anything. After a failed
-//! write or sync at run time the same is done with the groups whose sync is not known to have succeeded.
 //!
-//! A cut frees the numbers of the groups that it voids, so a lost header is never guessed. Salvage assumes the
-//! strictest cut that the header can have had. A segment that is gone is noticed through `previous` in the next
-//! header or through the promise, and counts as one with a lost header.
+//! 1. **Promise.** The highest intact copy is the promise. If no copy is intact, the node halts. A
+//!    copy that a misdirected write put in the other copy's file is valid too, because its own file
+//!    may be intact but stale.
+//! 2. **Snapshot.** The state starts from the newest intact snapshot, and replay starts at the
+//!    segment and group that its header names. Without a snapshot, replay starts at group 1.
+//! 3. **Watermark.** The *watermark* is the highest `synced` value in any promise copy, and in any
+//!    valid segment header or sector that no cut voids. Because groups are written one at a time,
+//!    at most one group is above the watermark.
+//! 4. **Replay.** Every group up to the watermark must be present and complete; anything else is
+//!    corruption. The group above the watermark is valid if it is complete. If one of its sectors
+//!    is all zeros, the group is a torn write and is discarded. Any other invalid sector is
+//!    corruption.
+//! 5. **New segment.** The boot prepares a segment whose header cuts at the watermark, and copies
+//!    the valid group above the watermark, if there is one, into it. The node answers nothing until
+//!    this segment and the new promise pair are durable.
 //!
-//! # A promise copy
-//! One sector, written in place: checksum of 4..512 (0..4), magic `SPR2` (4..8), synced: the highest group of
-//! the log that was known to be synced when this was written (8..16; 0: none), generation (16..24),
-//! incarnation (24..32), ballot round (32..40), write counter (40..48), ballot node (48), copy (50: 0 for a,
-//! 1 for b, which only earlier builds ask for), identity (56..72), the segment that holds the group
-//! `synced` (72..80; 0: unknown), zeros. A promise is durable when A was
-//! written and synced, and then B. Every boot, and every failure to write or sync a copy, makes a new pair
-//! with the next generation: write and sync both, sync the directory, remove all older pairs, sync the
-//! directory, and only then answer anything. So any intact copy is at least as high as every promise that was
-//! ever given; the highest intact one counts, and none intact is a halt. One that was written over the other
-//! counts as well: the file where it should be may be intact, and of before. The copies are also written
-//! anew, with the same promise, once a segment has its first synced group: from then on it is missed when it
-//! is gone.
+//! A failed write or fsync of the log at run time leads to step 5 as well, for the group whose
+//! fsync is not known to have succeeded. The old segment is never written again.
 //!
-//! # Damage
-//! What a peer's snapshot brought counts as damaged when that snapshot is lost. Where the others are no quorum
-//! without this node, it halts. Else it comes back to be repaired: with what is left of its records when all that
-//! is lost was about slots that are chosen (`replay::salvage`), and with none when more may be. Its new log begins
-//! 2^32 groups later, so no boot takes the two for one.
+//! A sector with a single non-zero byte counts as all zeros, since every written sector has more.
 //!
-//! The new log is provisional until a snapshot names it. A boot discards each segment whose `provisional since` is
-//! above the number of every snapshot file, and judges the old log again. Once the snapshot is durable, the old
-//! files are removed and the promise is rewritten to describe the new log; only then does the node vote again.
+//! The log itself cannot show that its last groups were zeroed, or lost with their file. The
+//! promise copies can, for the groups that were synced when the copies were last written.
 //!
-//! A file that stays unreadable while the rest of the disk works starts a repair as well, and is retried until the
-//! repair ends. An intact record that does not decode is not damage: the node halts.
+//! A cut frees the numbers of the groups that it voids, so recovery never guesses a lost header.
+//! Salvage (see below) assumes the strictest cut that the header can have had. A missing segment is
+//! detected through `previous` in the next header or through the promise, and is treated as a
+//! segment with a lost header.
 //!
-//! # Short lives
-//! Each boot makes a segment before it may remove any that others need. The next one says all that it says, so
-//! of boots that came to no end only the last one's stays: a boot that finds more syncs the directory and removes
-//! them before it makes its own. One with a group stays, however little there is in it, and so does what a failed
-//! write or sync leaves. Where there are more than 8 of those, a snapshot is due with each new one.
+//! # Corruption and repair
 //!
-//! # Forgetting
-//! A snapshot names the segment and the group with which the log goes on behind it: the first segment
-//! that has a vote or a value for a later slot, unless all of those are in later segments once more
-//! (`replica::rewrite`). Once it is durable, the segments below that of the
-//! older of the two newest snapshots are removed; as long as there is one snapshot, none is. A boot
-//! begins with the newest snapshot that is whole. Where damage leaves fewer than two, another is taken at
-//! once, and what is damaged stays, and says so, until that one is durable. When none is whole, and the log
-//! does not begin with the first group, that is damage. So it is when the log says that a node went on from
-//! a later snapshot (kind 4): what that one brought is in no log.
+//! Besides an invalid log, these cases count as corruption:
 //!
-//! While disk space is low, only the newest snapshot and the log behind it are kept (`store::space`).
+//! - No snapshot is intact, and the log does not start at group 1.
+//! - An `Installed` record names a slot beyond the newest intact snapshot. The values that came
+//!   with the lost snapshot are in no log. This does not apply to clusters of one or two nodes,
+//!   where every node has accepted every chosen value.
+//! - A file that recovery needs stays unreadable while the rest of the disk works. The node keeps
+//!   retrying the file until the repair ends.
 //!
-//! # Files of this module
-//! `sector`, `segment`, `identity` and `promise` are the format; `replay` reads the log back, judges it, and tells
-//! what is left of it; `recovery` reads the files, `writer` appends, `promise` also keeps the pair, `archive` the
-//! snapshots, `fetched` what has come of one; `scrub` looks for damage in what is `cold`; `store` joins these;
-//! `disk` and `backoff` are how they ask for operations, and how they pace attempts.
+//! An intact record that does not decode is not corruption. The node halts and leaves it in place.
+//!
+//! After corruption, a node halts if the other nodes are not a quorum without it. Otherwise it
+//! starts a *repair* from its peers. If every lost record was for a slot that the log shows to be
+//! chosen, the node keeps the remaining records (*salvage*). If not, it keeps none. Its new log
+//! starts 2^32 groups after the old one, so no boot mistakes the two for one log.
+//!
+//! The new log is provisional until a snapshot refers to it. A boot discards every segment whose
+//! `provisional_since` is above the number of every snapshot file, and evaluates the old log again.
+//! Once the repair's snapshot is durable, the old files are removed and the promise is rewritten to
+//! describe the new log. Only then does the node accept again.
+//!
+//! # Compaction
+//!
+//! A snapshot's header names the first segment that holds an accept or a learned value for a slot
+//! beyond the snapshot. A segment is skipped if all such records in it have been copied to later
+//! segments (`replica::rewrite`).
+//!
+//! When a snapshot becomes durable, the two newest snapshots are kept, and the segments before the
+//! start of the older one are removed. With only one snapshot, no segment is removed. If corruption
+//! leaves fewer than two intact snapshots, the node takes another at once. The corrupt files stay
+//! until that snapshot is durable, so that the next boot still detects the corruption.
+//!
+//! While disk space is low, only the newest snapshot and the log after it are kept.
+//!
+//! ## Crash loops
+//!
+//! Every boot creates a segment before it may remove one that recovery depends on. A boot's segment
+//! supersedes the segments of earlier boots that hold no synced group. Only the last of those is
+//! needed, so a boot that finds several syncs the directory and removes the others before it
+//! creates its own.
+//!
+//! A segment with a synced group stays, however small the group is, and so does the segment that a
+//! failed write or fsync leaves behind. When more than 8 segments were started by a boot or a
+//! failure, each further one makes a snapshot due.
 
 mod archive;
 mod backoff;

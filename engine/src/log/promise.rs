@@ -1,8 +1,8 @@
-//! The promise's copies on files: their names and their one sector, and who keeps them.
+//! The two on-disk copies of the promise: their names, their format and their writer.
 //!
-//! [`Keeper`] raises the promise in place, A before B, and answers only when both are synced. At
-//! boot and after every failure it makes a new pair and durably removes what came before, so that
-//! no intact copy is ever lower than a promise that was given.
+//! [`Keeper`] overwrites the copies in place, A before B, and reports a promise only when both are
+//! synced. At boot and after every I/O error it creates a new pair and durably removes the older
+//! ones, so no intact copy is ever lower than a promise that was sent.
 
 use std::sync::Arc;
 
@@ -23,23 +23,23 @@ use crate::time::{Mono, Now};
 
 const PREFIXES: [&str; 2] = ["promise-a-", "promise-b-"];
 
-/// Which of the two.
+/// Identifies one of the two copies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Which {
     A,
     B,
 }
 
-/// A copy of the promise.
+/// The content of a promise copy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Copy {
     pub identity: Identity,
     pub generation: u64,
     pub incarnation: Incarnation,
     pub promised: Ballot,
-    /// Counts the writes of this generation, from 1.
+    /// The number of writes in this generation, from 1.
     pub writes: u64,
-    /// How far the log was known to be synced when this was written. A log that ends earlier is corrupt.
+    /// The end of the synced log when the copy was written. A log that ends earlier is corrupt.
     pub synced: SyncedEnd,
 }
 
@@ -53,7 +53,7 @@ pub(crate) struct SyncedEnd {
 }
 
 impl Copy {
-    /// The sector of this copy.
+    /// Encodes the copy.
     pub(crate) fn sector(&self, which: Which) -> [u8; SECTOR] {
         let mut sector = [0; SECTOR];
         sector[4..8].copy_from_slice(sector::PROMISE);
@@ -65,14 +65,17 @@ impl Copy {
         sector[32..40].copy_from_slice(&self.promised.round.to_le_bytes());
         sector[40..48].copy_from_slice(&self.writes.to_le_bytes());
         sector[48] = self.promised.node.0;
-        // Earlier builds ask for it.
+        // Only earlier versions read this byte.
         sector[50] = which as u8;
         sector::seal(&mut sector);
         sector
     }
 
-    /// Reads a whole file; none when it is not intact, or not of the generation that its name says. Either copy
-    /// will do: one that the disk wrote over the other may be all that tells of the last promise.
+    /// Decodes a whole file. Returns `None` if the file is corrupt, or its generation does not
+    /// match its name.
+    ///
+    /// Either copy is valid under either name, because a misdirected write of one over the other
+    /// may be the only record of the latest promise.
     pub(crate) fn read(file: FileName, bytes: &[u8]) -> Option<Result<Self, Foreign>> {
         let generation = generation_in(file)?;
         if !sector::is_sealed(bytes) {
@@ -99,41 +102,41 @@ impl Copy {
     }
 }
 
-/// The name of a copy.
+/// Returns the file name of a copy.
 pub(crate) fn copy_name(which: Which, generation: u64) -> FileName {
     name(PREFIXES[which as usize], generation)
 }
 
-/// The names of both.
+/// Returns the file names of both copies.
 fn pair(generation: u64) -> [FileName; 2] {
     [Which::A, Which::B].map(|which| copy_name(which, generation))
 }
 
-/// The generation in the name of a copy.
+/// Returns the generation in `file`, if it is the name of a copy.
 pub(crate) fn generation_in(file: FileName) -> Option<u64> {
     PREFIXES.iter().find_map(|prefix| number_in(file, prefix))
 }
 
-/// Keeps the pair.
+/// Makes promises durable in both copies.
 #[derive(Clone, Debug)]
 pub(crate) struct Keeper {
-    /// What the copies say, or will say when what is under way is done.
+    /// The content of the copies once the running write has completed.
     copy: Copy,
-    /// The names of the present pair, made once.
+    /// The cached file names of the current pair.
     pair: [FileName; 2],
-    /// The highest promise that may be answered.
+    /// The highest promise that is durable and may be sent.
     durable: Ballot,
-    /// Asked for while something else was being written.
+    /// The highest promise that was requested during another write.
     wanted: Option<Ballot>,
-    /// What the copies are to say of the log.
+    /// The end of the synced log, for the next write of the copies.
     synced: SyncedEnd,
     /// The value of `synced` that is durable in every copy.
     noted: SyncedEnd,
     work: Work,
-    /// Pairs that count until the present one is durable.
+    /// The files that stay valid until a new pair is durable, and are then removed.
     old: Vec<FileName>,
-    /// Files of attempts that failed: removed before the next attempt, so there are never more than
-    /// two.
+    /// The files of a failed attempt to create a pair. The next attempt removes them first, so
+    /// there are at most two.
     litter: Vec<FileName>,
     backoff: Backoff,
 }
@@ -141,25 +144,25 @@ pub(crate) struct Keeper {
 #[derive(Clone, Debug)]
 enum Work {
     Nothing,
-    /// Writing in place.
+    /// Overwriting the current pair.
     Raising(Script),
-    /// Making a new pair.
+    /// Creating a new pair.
     Renewing(Script),
-    /// Waiting before another attempt at a new pair.
+    /// Backing off after a failed attempt to create a pair.
     AwaitingRenewal,
-    /// The new pair is durable; removing what came before.
+    /// Removing the older pairs, now that the new pair is durable.
     Clearing(Script),
-    /// Waiting before another attempt at removing.
+    /// Backing off after a failed attempt to remove the older pairs.
     AwaitingClearing,
 }
 
-/// What the keeper has to tell.
+/// Reports that this promise is durable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Kept(pub Ballot);
 
 impl Keeper {
-    /// Starts a boot: a new pair with the highest promise, above `generation`, in place of `old`.
-    /// It is told when that is durable.
+    /// Starts to create this boot's pair from `copy`, with the next generation, to replace the
+    /// `old` files. [`on_disk`](Self::on_disk) reports when that is durable.
     pub(crate) fn open<P: Probe>(
         copy: Copy,
         old: Vec<FileName>,
@@ -183,8 +186,8 @@ impl Keeper {
         keeper
     }
 
-    /// Makes a promise durable; told at once when it is already. All groups of the log up to `synced`
-    /// are.
+    /// Makes a promise durable, together with the end of the synced log. Returns `Some` if the
+    /// promise is already durable.
     pub(crate) fn promise<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -196,7 +199,7 @@ impl Keeper {
             probe,
             PromiseMonotonic,
             ballot >= self.durable,
-            "asked to promise {} after {}",
+            "promise {} was requested, which is below the durable promise {}",
             ballot,
             self.durable
         );
@@ -211,7 +214,7 @@ impl Keeper {
         None
     }
 
-    /// Lets the copies say that all groups of the log up to this one are synced.
+    /// Records a new end of the synced log in the copies.
     pub(crate) fn note<P: Probe>(&mut self, synced: SyncedEnd, disk: &mut Disk<'_>, probe: &mut P) {
         self.synced = synced;
         if matches!(self.work, Work::Nothing) {
@@ -219,12 +222,12 @@ impl Keeper {
         }
     }
 
-    /// Whether every copy durably says that the log is synced up to `end`.
+    /// Whether every copy durably records that the log is synced up to `end`.
     pub(crate) fn has_noted(&self, end: SyncedEnd) -> bool {
         self.noted >= end
     }
 
-    /// The copies, unless they are being written.
+    /// Returns the copies to scrub: both, or none while they are being written.
     pub(crate) fn cold(&self) -> impl Iterator<Item = Cold> + use<> {
         let holds = Holds::Promise(self.copy.writes);
         let files = self.is_idle().then_some(self.pair);
@@ -234,8 +237,8 @@ impl Keeper {
         })
     }
 
-    /// A copy that was written so many times is damaged: a new pair takes its place. Says whether nothing
-    /// was written since.
+    /// Replaces the pair after the scrubber found `file` corrupt. Does nothing and returns `false`
+    /// if the pair has been written since its write counter was `writes`.
     pub(crate) fn replace<P: Probe>(
         &mut self,
         file: FileName,
@@ -250,7 +253,8 @@ impl Keeper {
         is_it
     }
 
-    /// Takes a completion, if it is one of its own.
+    /// Handles a completion, and returns the promise if it has become durable. Ignores the
+    /// operations of other components.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
@@ -298,7 +302,7 @@ impl Keeper {
         None
     }
 
-    /// Goes on when it is time for another attempt.
+    /// Retries a failed step if its backoff has expired.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
         if self.backoff.over(now.mono) {
             match self.work {
@@ -312,52 +316,52 @@ impl Keeper {
         self.backoff.until()
     }
 
-    /// Whether nothing is written, nor waits to be.
+    /// Whether no write is running or awaiting a retry.
     pub(crate) const fn is_idle(&self) -> bool {
         matches!(self.work, Work::Nothing)
     }
 
-    /// Holds what is true between any two steps. All groups of the log up to `begun` are synced, and the
-    /// copies have to say so.
+    /// Asserts the invariants that hold between steps. `begun` is the first group of the last
+    /// segment that has a synced group; the copies must record at least that group.
     pub(crate) fn holds_together<P: Probe>(&self, begun: u64, probe: &P) {
         let waits = matches!(self.work, Work::AwaitingRenewal | Work::AwaitingClearing);
         contract!(
             probe,
             APromiseIsTriedAgain,
             !waits || self.backoff.until().is_some(),
-            "the promise could not be written, and nobody waits to repeat that"
+            "a write of the promise failed, but no retry is scheduled"
         );
         contract!(
             probe,
             FailedPairsGoFirst,
             self.litter.len() <= 2,
-            "{} files of failed attempts are kept",
+            "{} promise files of failed attempts remain, more than one pair",
             self.litter.len()
         );
         contract!(
             probe,
             TheLastSegmentIsMissed,
             self.synced.group >= begun,
-            "the last segment begins with group {begun}, and the promise speaks of {}",
+            "the last segment starts at group {begun}, but the promise records only group {}",
             self.synced.group
         );
     }
 
-    /// What was under way is durable.
+    /// Marks the completed write as durable, and starts the next one if a request is waiting.
     fn settle<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) -> Option<Kept> {
         let settled = self.copy.promised;
         contract!(
             probe,
             DurablePromiseMonotonic,
             settled >= self.durable,
-            "{settled} became durable after {}",
+            "promise {settled} became durable after the higher promise {}",
             self.durable
         );
         contract!(
             probe,
             ThePresentPairIsReplaced,
             self.old == self.pair,
-            "{:?} would go once there is a new pair, and {:?} are the present one",
+            "a new promise pair would replace {:?}, but the current pair is {:?}",
             self.old,
             self.pair
         );
@@ -371,7 +375,7 @@ impl Keeper {
         Some(Kept(self.durable))
     }
 
-    /// Takes what is wanted into the copies' content.
+    /// Updates `copy` with the waiting promise and log end, for the next write.
     fn load(&mut self) {
         self.copy.promised = self
             .wanted
@@ -387,7 +391,7 @@ impl Keeper {
             probe,
             OneWriteAtATime,
             matches!(self.work, Work::Nothing),
-            "raises the promise while its files are being written or removed"
+            "a promise write started while the promise files were being written or removed"
         );
         self.load();
         let mut ops = Vec::with_capacity(4);
@@ -419,8 +423,8 @@ impl Keeper {
         self.work = Work::Renewing(Script::start(ops, disk));
     }
 
-    /// What came before the new pair still counts, and must until the new one is durable: only
-    /// files of failed attempts go now.
+    /// Notes the files that a failure at step `at` left behind, for the next attempt to remove. The
+    /// older pairs must stay until a new pair is durable.
     fn on_renewal_failed(&mut self, at: usize) {
         let littered = self.litter.len();
         self.litter.drain(..at.min(littered));
@@ -436,7 +440,7 @@ impl Keeper {
         self.work = Work::Clearing(Script::start(ops, disk));
     }
 
-    /// The files that it has, or may have.
+    /// Returns the promise files that exist or may exist.
     pub(crate) fn all_files(&self) -> impl Iterator<Item = FileName> {
         let others = self.old.iter().chain(&self.litter).copied();
         self.pair.into_iter().chain(others)
@@ -485,7 +489,7 @@ mod tests {
     };
 
     #[test]
-    fn a_copy_reads_back_under_the_names_of_its_generation() {
+    fn copy_is_valid_under_either_name_of_its_generation() {
         let bytes = COPY.sector(Which::B);
         assert_eq!(Copy::read(copy_name(Which::B, 3), &bytes), Some(Ok(COPY)));
         assert_eq!(Copy::read(copy_name(Which::A, 3), &bytes), Some(Ok(COPY)));
@@ -493,7 +497,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flipped_bit_or_another_length_is_damage() {
+    fn bit_flip_or_wrong_length_is_detected() {
         let mut bytes = COPY.sector(Which::A).to_vec();
         let file = copy_name(Which::A, 3);
         for at in 0..SECTOR * 8 {
@@ -507,7 +511,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_that_comes_while_another_is_written_is_next() {
+    fn promise_requested_during_a_write_is_written_next() {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut keeper = Keeper::open(COPY, Vec::new(), &mut disk, &mut probe);
@@ -518,7 +522,7 @@ mod tests {
         let mut kept = Vec::new();
         while !out.is_empty() {
             let Output::Disk { op, .. } = out.remove(0) else {
-                panic!("a keeper asks only for disk operations");
+                panic!("expected only disk operations");
             };
             let mut disk = Disk::new(&mut ops, &mut out);
             let done = Ok(DiskOk::Done);
@@ -537,7 +541,7 @@ mod tests {
         assert_eq!(kept, [5, 6, 7]);
     }
 
-    /// Opens a keeper and lets it do this to itself.
+    /// Runs `act` on a [`Keeper`] that has just started to create its pair.
     fn keeper(act: impl FnOnce(&mut Keeper, &mut Disk<'_>, &mut Full)) {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
@@ -547,13 +551,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract OneWriteAtATime")]
-    fn a_second_write_under_way_breaks_a_contract() {
+    fn concurrent_promise_writes_fail_an_assertion() {
         keeper(Keeper::raise);
     }
 
     #[test]
     #[should_panic(expected = "contract ThePresentPairIsReplaced")]
-    fn a_pair_that_would_outlive_the_next_breaks_a_contract() {
+    fn pair_not_marked_for_replacement_fails_an_assertion() {
         keeper(|keeper, disk, probe| {
             keeper.settle(disk, probe);
         });
@@ -561,7 +565,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract APromiseIsTriedAgain")]
-    fn a_promise_that_nobody_tries_to_write_again_breaks_a_contract() {
+    fn failed_write_without_a_retry_fails_an_assertion() {
         keeper(|keeper, _, probe| {
             keeper.holds_together(7, probe);
             keeper.work = Work::AwaitingRenewal;
@@ -571,7 +575,7 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract FailedPairsGoFirst")]
-    fn a_second_failed_pair_that_is_kept_breaks_a_contract() {
+    fn two_leftover_pairs_fail_an_assertion() {
         keeper(|keeper, _, probe| {
             keeper.litter = [keeper.pair, keeper.pair].concat();
             keeper.holds_together(7, probe);
@@ -580,13 +584,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract TheLastSegmentIsMissed")]
-    fn a_segment_that_no_promise_speaks_of_breaks_a_contract() {
+    fn segment_not_recorded_in_the_promise_fails_an_assertion() {
         keeper(|keeper, _, probe| keeper.holds_together(8, probe));
     }
 
     #[test]
     #[should_panic(expected = "contract DurablePromiseMonotonic")]
-    fn a_durable_promise_that_falls_breaks_its_contract() {
+    fn decreasing_durable_promise_fails_an_assertion() {
         keeper(|keeper, disk, probe| {
             keeper.durable = Ballot {
                 round: 6,

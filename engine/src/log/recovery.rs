@@ -1,5 +1,5 @@
-//! Reads a node's files after a boot, several at a time, with a few patient attempts each; what they hold
-//! is the `verdict`.
+//! Reads a node's files at boot, several at a time and with retries. The `verdict` module evaluates
+//! their content.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -22,66 +22,69 @@ use crate::log::segment::{Header, log_name, name, number_in};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
-/// A file of this name, with the number of a slot, keeps a node halted that has found two values for it.
+/// The prefix of the file that keeps a node halted after it found two values chosen in one slot.
+/// The slot's number follows the prefix.
 pub(crate) const HALTED: &str = "halt-";
-/// Operations under way at a time.
+/// The maximum number of concurrent reads.
 const PARALLEL: usize = 16;
-/// Attempts for each operation, over more than a second.
+/// The number of attempts for each read. With backoff they span just over one second.
 const ATTEMPTS: u32 = 12;
-/// A file that cannot be read in this many rounds, with a working disk after each, starts a repair. The
-/// repair changes nothing in the old files before its end, and the file is retried meanwhile.
+/// A file counts as corrupt once it has been unreadable for this many rounds of attempts, each
+/// followed by a successful test of the disk. The resulting repair leaves the old files unchanged
+/// until it ends, and keeps retrying the file.
 const ROUNDS: u32 = 2;
-/// So many bytes of a snapshot are read at a time; few in tests.
+/// The maximum bytes in one read of a snapshot. Small in tests.
 const PIECE: u32 = if cfg!(test) { 700 } else { 1 << 30 };
 
-/// What the files hold.
+/// The result of recovery.
 #[derive(Clone, Debug)]
 pub(crate) struct Found {
-    /// The highest intact copy, with the highest generation of any name and the highest incarnation
-    /// of any copy.
+    /// The highest intact promise, with the highest generation in any file name and the highest
+    /// incarnation in any copy.
     pub copy: Copy,
-    /// All files of promises.
+    /// All promise files.
     pub promises: Vec<FileName>,
     pub log: Replayed,
-    /// The snapshots that are whole, oldest first.
+    /// The intact snapshots, oldest first.
     pub snapshots: Vec<Filed>,
     /// Segments of unfinished boots and repairs. They can be removed once all names are durable.
     pub spent: Vec<FileName>,
-    /// Files that nothing rests on once what was found is durable anew.
+    /// Files to remove once this boot's first segment and promise pair are durable.
     pub litter: Vec<FileName>,
-    /// Files of a damaged log, and snapshots that two whole ones do not make up for. They stay, and say so, until
-    /// a new snapshot does.
+    /// The files of a corrupt log, and unusable snapshots while fewer than two are intact. They
+    /// stay until a new snapshot is durable, so that the next boot still detects the corruption.
     pub ruins: Vec<FileName>,
-    /// The log is damaged, and begins anew.
+    /// The corruption that forces a repair with a new log, if any.
     pub lost: Option<Halt>,
-    /// All that is lost was about slots that are chosen, and the records are those that are left. Else there are
-    /// none.
+    /// Whether every lost record was for a chosen slot. If so, `log` has the salvaged records. If
+    /// not, it has none.
     pub lost_is_chosen: bool,
-    /// Goes on reading the files whose read errors caused `lost`.
+    /// Keeps retrying the files whose read errors caused `lost`.
     pub reread: Option<Box<Recovery>>,
-    /// The number of the newest file that has parts of a snapshot.
+    /// The number of the newest `part-` file.
     pub part: Option<u64>,
     /// The number of the newest reserve file.
     pub reserve: Option<u64>,
-    /// One more than the number of any file but those of promises.
+    /// One more than the highest number of any file other than a promise copy.
     pub number: u64,
 }
 
 impl Found {
-    /// Whether the names must be durable before this boot writes or removes anything: `spent` files go
-    /// because of other files, and a repair is decided by whether its snapshot has a name.
+    /// Whether the directory must be synced before this boot writes or removes anything. The
+    /// `spent` files are obsolete only because other files exist, and a repair is complete only
+    /// because its snapshot exists, so those names must be durable.
     pub(crate) fn needs_durable_names(&self) -> bool {
         let is_new_log = self.log.synced >= self.copy.synced.group + UNHEARD_OF;
         is_new_log || !self.spent.is_empty()
     }
 }
 
-/// Reads the files.
+/// Lists and reads a node's files.
 #[derive(Clone, Debug)]
 pub(crate) struct Recovery {
     identity: Identity,
-    /// How much is read of a segment at first: all of one of the present configuration, and one
-    /// byte more, so that a longer file shows.
+    /// The length of the first read of a segment: the configured segment length plus one byte, to
+    /// detect a longer file.
     segment_bytes: u32,
     waiting: VecDeque<Job>,
     running: Vec<(OpId, Job)>,
@@ -89,28 +92,29 @@ pub(crate) struct Recovery {
     backoff: Backoff,
     segments: BTreeMap<u64, Bytes>,
     snapshots: BTreeMap<u64, Filed>,
-    /// Snapshots of which there is more to read.
+    /// The bytes read so far of the snapshots that are not fully read.
     begun: BTreeMap<u64, Vec<u8>>,
-    /// Snapshots that are damaged, or that cannot be read and are not the newest.
+    /// Snapshots that are corrupt, or that are unreadable and treated as corrupt.
     ruined: Vec<FileName>,
     /// Segments and snapshots that could not be read.
     unread: Vec<What>,
-    /// Whether the disk works, which may have been away for a while: a log that was given up stays lost until
-    /// it is repaired. Caches answer reads, so there is a sync in it.
+    /// A running test of whether the disk works. An outage of the whole disk must not count as
+    /// corruption, which would force a repair. The test includes an fsync, because a cache can
+    /// serve reads.
     trial: Option<Script>,
-    /// The rounds after which it did.
+    /// The number of rounds of attempts after which the disk passed the test.
     rounds: u32,
-    /// While the node repairs itself and the `unread` files are retried: how many there were at the last verdict.
+    /// While a repair retries the `unread` files: their number at the last evaluation.
     rereading: Option<usize>,
     /// The highest number of any snapshot file, whether or not it is intact.
     newest_snapshot: u64,
     promises: Vec<FileName>,
     copies: Vec<Copy>,
-    /// Copies of the promise that could not be read.
+    /// Promise copies that could not be read.
     unreadable: Vec<FileName>,
     part: Option<u64>,
     reserve: Option<u64>,
-    /// An earlier boot has found two values for this slot.
+    /// The slot in the name of a `halt-` file, if one exists.
     contradicted: Option<Slot>,
     number: u64,
     generation: u64,
@@ -125,9 +129,9 @@ struct Job {
 #[derive(Clone, Copy, Debug)]
 enum What {
     List,
-    /// The segment of this number, up to so many bytes.
+    /// Reads a segment: its number and the maximum length in bytes.
     Segment(u64, u32),
-    /// The snapshot of this number, from a byte on.
+    /// Reads a snapshot: its number and the byte offset.
     Snapshot(u64, u64),
     Promise(FileName),
 }
@@ -142,7 +146,7 @@ impl What {
 }
 
 impl Recovery {
-    /// Starts reading. Segments mostly have so many sectors.
+    /// Starts by listing the directory. `sectors` is the expected length of a segment.
     pub(crate) fn start(identity: Identity, sectors: u32, disk: &mut Disk<'_>) -> Self {
         let mut recovery = Self {
             identity,
@@ -173,7 +177,7 @@ impl Recovery {
         recovery
     }
 
-    /// Takes a completion. Tells what was found once everything is read.
+    /// Handles a completion. Returns the result of recovery once all files have been read.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
@@ -190,7 +194,7 @@ impl Recovery {
                 Progress::Step(_) => return None,
                 Progress::Failed(_) => {
                     disk.remove(name("tmp-", self.number - 1));
-                    // The next boot needs room for this trial.
+                    // The next boot needs room for this test.
                     if let Some(number) = self.reserve.take_if(|_| ended == Err(DiskError::NoSpace))
                     {
                         disk.remove(name(reserve::PREFIX, number));
@@ -231,7 +235,7 @@ impl Recovery {
             probe,
             WhatCannotBeReadIsTriedAgain,
             self.failed.is_empty() || self.backoff.until().is_some(),
-            "{} reads have failed, and nobody waits to repeat them",
+            "{} reads failed during recovery, but no retry is scheduled",
             self.failed.len()
         );
         if !self.running.is_empty() || !self.failed.is_empty() {
@@ -248,14 +252,15 @@ impl Recovery {
         None
     }
 
-    /// Schedules another attempt at the files that could not be read. From now on
-    /// [`on_disk`](Self::on_disk) returns a new verdict whenever one of them becomes readable.
+    /// Schedules another attempt at the files that could not be read. From now on,
+    /// [`on_disk`](Self::on_disk) returns a new result whenever one of them becomes readable.
     pub(crate) fn reread_later(&mut self, now: Mono) {
         self.rereading = Some(self.unread.len());
         self.backoff.wait(now);
     }
 
-    /// Reads what could be read before, and syncs a file.
+    /// Tests the disk: reads the promise copies that were readable, then writes and syncs a
+    /// temporary file.
     fn try_disk(&mut self, disk: &mut Disk<'_>) {
         let file = name("tmp-", self.number);
         self.number += 1;
@@ -276,7 +281,7 @@ impl Recovery {
         self.trial = Some(Script::start(known.chain(ops).collect(), disk));
     }
 
-    /// Repeats what failed when it is time for it.
+    /// Retries the failed reads if their backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Now, disk: &mut Disk<'_>) {
         if self.backoff.over(now.mono) {
             self.waiting.extend(self.failed.drain(..));
@@ -291,13 +296,14 @@ impl Recovery {
         self.backoff.until()
     }
 
-    /// The first intact record of the segments read so far that this version cannot decode.
+    /// Returns the first intact record that this version cannot decode, in the segments read so
+    /// far.
     pub(crate) fn unsupported(&self) -> Option<Unsupported> {
         let mut segments = self.segments.iter();
         segments.find_map(|(number, bytes)| undecodable_record(*number, bytes))
     }
 
-    /// Roughly the bytes that were read so far.
+    /// Returns the bytes of the segments read so far.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         self.segments.values().map(|bytes| bytes.len() as u64).sum()
     }
@@ -319,7 +325,7 @@ impl Recovery {
                     offset,
                     length: PIECE,
                 },
-                // One byte more than there should be: a longer file shows.
+                // One extra byte detects a file that is too long.
                 What::Promise(file) => DiskOp::Read {
                     file,
                     offset: 0,
@@ -340,12 +346,12 @@ impl Recovery {
                 }
                 Ok(())
             }
-            // The other copy may do.
+            // The other copy may suffice.
             What::Promise(file) => {
                 self.unreadable.push(file);
                 Ok(())
             }
-            // Another snapshot may do as well, and perhaps nothing needs the segment any more.
+            // Another snapshot may suffice, and the segment may no longer be needed.
             What::Snapshot(..) | What::Segment(..) => {
                 self.unread.push(job.what);
                 Ok(())
@@ -430,7 +436,8 @@ impl Recovery {
     }
 }
 
-/// Of the files `newest` and `found` with this prefix, keeps the higher number and removes the other.
+/// Of the files `newest` and `found` with this prefix, keeps the higher number and removes the
+/// other.
 fn keep_newest(newest: &mut Option<u64>, prefix: &str, found: u64, disk: &mut Disk<'_>) {
     if let Some(other) = *newest {
         disk.remove(name(prefix, other.min(found)));
@@ -438,7 +445,8 @@ fn keep_newest(newest: &mut Option<u64>, prefix: &str, found: u64, disk: &mut Di
     *newest = Some(found).max(*newest);
 }
 
-/// How much to read of a segment that an earlier configuration made longer than what was asked for.
+/// Returns the length with which to read a segment again, if an earlier configuration made it
+/// longer than the `asked` bytes.
 fn longer(bytes: &[u8], asked: u32) -> Option<u32> {
     if bytes.len() < asked as usize {
         return None;
@@ -447,8 +455,8 @@ fn longer(bytes: &[u8], asked: u32) -> Option<u32> {
     Some(bytes_of(header.sectors) + 1).filter(|length| *length > asked)
 }
 
-/// The length of a segment, which is below 2^28 bytes since its header counts sectors by eights in
-/// 16 bits.
+/// Returns the length of a segment in bytes. It is below 2^28, because the header stores the number
+/// of sectors, divided by 8, in 16 bits.
 const fn bytes_of(sectors: u32) -> u32 {
     sectors * SECTOR as u32
 }

@@ -1,10 +1,11 @@
-//! Reads the log back: which groups count, which are torn, and what is damage.
+//! Replays the log, and tells valid groups from torn writes and corruption.
 //!
-//! A pure function of the segments' bytes. It promises that every record of a group up to the
-//! watermark is there, in order, or that it says [`Halt::LogDamaged`]. Of synced last groups that are
-//! gone, with their file or zeroed in it, only the promise's copies can tell. They say how far the log was
-//! synced when they were written: at each promise, and once each segment has a group of its own. What
-//! came after that and is zeroed looks as if it had never been there.
+//! Replay is a pure function of the segments' bytes. It returns every record of every group up to
+//! the watermark, in order, or fails with [`Halt::LogDamaged`].
+//!
+//! Only the promise copies can reveal that the last synced groups were zeroed, or lost with their
+//! file. The copies record the end of the synced log at each promise, and when a segment gets its
+//! first synced group. If later groups are zeroed, the log looks as if they had never been written.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -24,29 +25,30 @@ use crate::log::segment::{Header, NO_CUT};
 use crate::probe::Probe;
 use crate::record::Record;
 
-/// What the log says.
+/// The result of replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Replayed {
-    /// All records that count, oldest first.
+    /// All valid records, oldest first.
     pub records: Vec<Record>,
-    /// The highest group known to be synced.
+    /// The watermark: the highest group known to be synced.
     pub synced: u64,
-    /// What the next segment has to cut.
+    /// The cut for the header of the next segment.
     pub cut: u64,
-    /// The payload of the group above the watermark, when it is whole; empty otherwise.
+    /// The payload of the group above the watermark if that group is complete, and otherwise empty.
     pub above: Vec<u8>,
-    /// A group above the watermark is torn.
+    /// Whether the group above the watermark is torn.
     pub torn: bool,
-    /// What each segment holds.
+    /// A summary of each segment, oldest first.
     pub extents: Vec<Extent>,
 }
 
-/// No log has so many groups that this many are damaged.
+/// The gap in group numbers between a corrupt log and the new log of its repair. No log loses this
+/// many groups to corruption.
 pub(crate) const UNHEARD_OF: u64 = 1 << 32;
 
 impl Replayed {
-    /// A log that begins anew, since what is there is damaged: what is written from now on is no continuation of
-    /// it, whatever is found of it at the next boot.
+    /// Returns the empty log that replaces a corrupt log whose highest group is `group`. The gap in
+    /// group numbers keeps a later boot from reading the new log as a continuation of the old one.
     pub(crate) const fn nothing_above(group: u64) -> Self {
         let synced = group + UNHEARD_OF;
         Self {
@@ -60,7 +62,7 @@ impl Replayed {
     }
 }
 
-/// The highest group of which anything sound is left.
+/// Returns the highest group that any valid sector or header mentions.
 pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
     let of = |(number, bytes): (&u64, &Bytes)| {
         let sectors = (1..).zip(bytes.chunks_exact(SECTOR).skip(1));
@@ -77,7 +79,8 @@ pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
     segments.iter().map(of).max().unwrap_or(0)
 }
 
-/// The first record in a whole group of this segment that does not decode. It needs no header.
+/// Returns the first undecodable record in a complete group of a segment. The segment's header need
+/// not be intact.
 pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupported> {
     let segment = Segment {
         header: Header::unknown(number),
@@ -98,21 +101,23 @@ pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupporte
     })
 }
 
-/// What a segment holds, as far as it matters for when it may go.
+/// A summary of a segment, which determines when the segment can be removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Extent {
-    /// The segment, and the first group in it.
+    /// The segment's number and its first group.
     pub base: Base,
-    /// Behind the highest slot that a vote or a value in it is for, and that was not rewritten since the boot.
+    /// One past the highest slot for which the segment holds an accept or a learned value, ignoring
+    /// records that have been rewritten in this boot.
     pub end: Slot,
-    /// A start or a failure began it, whatever room there was in the last one.
+    /// Whether a boot or an I/O error started the segment, rather than a full predecessor.
     pub early: bool,
-    /// The encoded size of its votes and values.
+    /// The encoded size of the segment's accepts and learned values, in bytes.
     pub record_bytes: u64,
 }
 
 impl Extent {
-    /// A segment of which nothing is needed any more.
+    /// Returns the summary of a segment that was not replayed, because the newest snapshot covers
+    /// it.
     pub(crate) const fn of(segment: u64) -> Self {
         Self {
             base: Base { segment, group: 0 },
@@ -122,7 +127,7 @@ impl Extent {
         }
     }
 
-    /// Takes in what a record is about.
+    /// Adds a record to the summary.
     pub(crate) fn hold(&mut self, record: &Record) {
         if let Record::Vote { slot, .. } | Record::Learned { slot, .. } = record {
             self.end = self.end.max(slot.next());
@@ -131,8 +136,8 @@ impl Extent {
     }
 }
 
-/// Reads segments, in order of their numbers; the first is that of `base`. All groups up to `known` were
-/// synced.
+/// Replays `segments`, which are sorted by number and start with the segment of `base`. All groups
+/// up to `known` were synced.
 ///
 /// # Errors
 /// [`Halt::LogDamaged`], [`Halt::Foreign`] or [`Halt::Reconfigured`].
@@ -179,17 +184,17 @@ pub(crate) fn replay<P: Probe>(
     })
 }
 
-/// A segment whose header is sound.
+/// A decoded segment.
 struct Segment<'a> {
     header: Header,
-    /// The highest group in it that counts, as far as later segments say.
+    /// The lowest cut of any later segment. Groups above it are void.
     limit: u64,
-    /// From its first sector to the last that is not zero.
+    /// The sectors from index 1 to the last one that is not all zeros.
     sectors: Vec<Sector<'a>>,
 }
 
 impl Segment<'_> {
-    /// The highest group that is known to be synced, by what counts in this segment.
+    /// Returns the highest group that the header and the non-void sectors prove to be synced.
     fn watermark(&self) -> u64 {
         let heads = self.sectors.iter().filter_map(|sector| match sector {
             Sector::Sound(head, _) if head.group <= self.limit => Some(head.synced),
@@ -201,12 +206,12 @@ impl Segment<'_> {
             .max(self.header.synced.min(self.limit))
     }
 
-    /// Sector `at`, counted from 1.
+    /// Returns sector `at`, which must be at least 1.
     fn sector(&self, at: usize) -> Sector<'_> {
         self.sectors[at - 1]
     }
 
-    /// The payload of a whole group. Most groups have one sector, and nothing is copied then.
+    /// Returns the payload of a complete group. Most groups have one sector and need no copy.
     fn payload(&self, sectors: Range<usize>) -> Cow<'_, [u8]> {
         let piece = |at| {
             if let Sector::Sound(_, piece) = self.sector(at) {
@@ -222,7 +227,7 @@ impl Segment<'_> {
         }
     }
 
-    /// One past the last sector that is not zero.
+    /// Returns the index after the last sector that is not all zeros.
     fn end(&self) -> usize {
         self.sectors.len() + 1
     }
@@ -241,7 +246,8 @@ fn open<'a, P: Probe>(
     Ok(behind(headed.collect::<Result<_, _>>()?, probe))
 }
 
-/// Reads what is behind the headers of these segments, the newest of which is the first.
+/// Decodes the sectors of segments that are given newest first, and returns the segments oldest
+/// first.
 fn behind<'a, P: Probe>(headed: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<Segment<'a>> {
     let mut opened = Vec::with_capacity(headed.len());
     let mut limit = NO_CUT;
@@ -257,7 +263,7 @@ fn behind<'a, P: Probe>(headed: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<S
     opened
 }
 
-/// The header of a segment that is as long as it says.
+/// Decodes a segment's header, and checks the identity, the number and the file's length.
 fn header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Header, Halt> {
     let damaged = |sector| Halt::LogDamaged {
         segment: number,
@@ -280,7 +286,7 @@ fn header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Header, Halt>
     Ok(header)
 }
 
-/// The sectors of a segment from the first behind its header to the last that is not zero.
+/// Decodes the sectors from index 1 to the last one that is not all zeros.
 fn sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sector<'a>> {
     let unused = bytes.rchunks(SECTOR).take_while(|sector| is_zero(sector));
     let used = bytes.len().saturating_sub(unused.count() * SECTOR);
@@ -297,7 +303,8 @@ fn sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sec
     sectors
 }
 
-/// Puts sectors back that the disk wrote to another place, and misses nothing there, which only a mutant does.
+/// Puts sectors back that the disk wrote to another place, and misses nothing there, which only a
+/// mutant does.
 fn bring_home<'a, P: Probe>(
     segment: u64,
     bytes: &'a [u8],
@@ -341,13 +348,13 @@ enum Way {
 
 struct Walk {
     watermark: u64,
-    /// The group that is looked for.
+    /// The next expected group.
     next: u64,
     extents: Vec<Extent>,
     records: Vec<Record>,
     above: Vec<u8>,
     torn: bool,
-    /// The first unused sector of the last segment: where a missing group is missing.
+    /// The segment and sector at which the next group was expected, for the error if it is missing.
     missing: (u64, u32),
 }
 
@@ -405,7 +412,7 @@ impl Walk {
         if go_on { Ok(Way::On) } else { Ok(self.stop()) }
     }
 
-    /// Takes the records of a whole group.
+    /// Collects the records of a complete group.
     fn take(&mut self, segment: &Segment<'_>, sectors: Range<usize>) -> Result<(), Halt> {
         let damaged = Halt::LogDamaged {
             segment: segment.header.number,
@@ -448,8 +455,8 @@ impl Walk {
         self.next += 1;
     }
 
-    /// From sector `at` on there is no whole group that is looked for: all is unused, or torn, or
-    /// damaged.
+    /// Classifies the rest of a segment as unused, torn or corrupt, when the expected group is not
+    /// complete at sector `start`.
     fn tail<P: Probe>(
         &mut self,
         segment: &Segment<'_>,
@@ -515,7 +522,8 @@ impl Walk {
     }
 }
 
-/// The end of the group, if it starts at sector `start` and is whole.
+/// Returns the index after the last sector of `group`, if that group starts at sector `start` and
+/// is complete.
 fn whole(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
     if start >= segment.end() {
         return None;

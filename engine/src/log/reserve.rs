@@ -12,23 +12,23 @@ use crate::time::Mono;
 
 pub(crate) const PREFIX: &str = "reserve-";
 
-/// The most bytes written between two syncs, so that the log's syncs never wait behind more.
+/// The maximum bytes written between two fsyncs, which bounds the delay of the log's fsyncs.
 const STEP_BYTES: u64 = 1 << 20;
 
 /// The reserve file and its growth.
 #[derive(Clone, Debug)]
 pub(crate) struct Reserve {
-    /// The number of the next file. No name is used twice in a boot.
+    /// The number of the next file. No name is used twice in one boot.
     next_number: u64,
     /// The file, if it exists or is being created.
     file: Option<FileName>,
     /// The bytes that the file is known to occupy.
     held_bytes: u64,
-    /// The end of the last write.
+    /// The byte offset at which the last write ended.
     written_bytes: u64,
     /// The size that the file grows to.
     target_bytes: u64,
-    /// The next operation, which is repeated until it succeeds.
+    /// The next operation, which is retried until it succeeds.
     step: Step,
     running: Option<OpId>,
     backoff: Backoff,
@@ -37,7 +37,7 @@ pub(crate) struct Reserve {
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Create,
-    /// Asks for the length of an earlier boot's file.
+    /// Queries the length of an earlier boot's file.
     Measure,
     /// Writes from `held_bytes` on.
     Write,
@@ -45,7 +45,8 @@ enum Step {
 }
 
 impl Reserve {
-    /// Takes over the file of an earlier boot, if there is one. `number` is above that of any file.
+    /// Takes over the file `found` of an earlier boot, if any. `number` must be above the number of
+    /// every existing file.
     pub(crate) fn open(number: u64, found: Option<u64>) -> Self {
         Self {
             next_number: number,
@@ -89,13 +90,13 @@ impl Reserve {
         (self.held_bytes, self.target_bytes, self.step) = (0, 0, Step::Create);
     }
 
-    /// Takes a completion, if it is one of its own.
+    /// Handles a completion. Ignores the operations of other components.
     pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended, disk: &mut Disk<'_>) {
         if self.running.take_if(|running| *running == op).is_none() {
             return;
         }
         match (self.step, ended) {
-            // A creation that reported an error may have taken place.
+            // An earlier `Create` that reported an error may have taken effect.
             (Step::Create, Ok(_) | Err(DiskError::Exists)) => self.step = Step::Write,
             (Step::Measure, Ok(DiskOk::Length(length))) => {
                 // A power loss may have left the last step as a hole.
@@ -120,7 +121,7 @@ impl Reserve {
         self.submit(disk);
     }
 
-    /// Repeats a failed operation when its wait is over.
+    /// Retries a failed operation if its backoff has expired.
     pub(crate) fn on_deadline(&mut self, now: Mono, disk: &mut Disk<'_>) {
         if self.backoff.over(now) {
             self.submit(disk);

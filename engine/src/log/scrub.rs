@@ -1,10 +1,11 @@
-//! Scrubbing: files are read again and again, a little at a time, so that damage is found while there is
-//! still something to replace it with. Most sectors that go bad do so long before anybody needs them
-//! (Bairavasundaram et al., *An Analysis of Latent Sector Errors in Disk Drives*, SIGMETRICS '07).
+//! Scrubbing: rereads the files continuously, a little at a time, to find corruption while the node
+//! can still replace the data from memory. Most sector errors occur long before the sector is
+//! needed (Bairavasundaram et al., *An Analysis of Latent Sector Errors in Disk Drives*, SIGMETRICS
+//! '07).
 //!
-//! All of a file is read, since the next boot reads it all and cannot always tell what was never used. Left out
-//! are segments of before the last start that the older snapshot alone needs. A host that reads through a cache
-//! looks at the cache, and not at the disk.
+//! The whole file is verified, because the next boot reads all of it and cannot always tell which
+//! parts were unused. Segments from before this boot that only the older snapshot needs are
+//! skipped. On a host that reads through a cache, scrubbing verifies the cache and not the disk.
 
 use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 
@@ -18,38 +19,39 @@ use crate::log::sector::{self, Sector, u64_at};
 use crate::probe::Probe;
 use crate::time::{Mono, Span};
 
-/// What is bad, or cannot be read, so many times in a row is damaged.
+/// A file is corrupt after this many consecutive reads of one chunk were invalid or failed.
 const ATTEMPTS: u32 = 5;
 
-/// Reads one file after the other.
+/// Verifies the files one at a time, in endless rounds.
 #[derive(Clone, Debug)]
 pub(crate) struct Scrubber {
-    /// Between two pieces; zero: nothing is read.
+    /// The delay between two reads. Zero disables scrubbing.
     interval: Span,
-    /// So many bytes are read at once, in whole sectors.
+    /// The length of each read in bytes, a multiple of the sector size.
     piece: u32,
-    /// When the next piece is read; none while one is.
+    /// The time of the next read, or `None` while a read is running.
     next: Option<Mono>,
     reading: Option<OpId>,
-    /// What is left of this round; the last one comes next.
+    /// The remaining files of this round. The last element is the current file.
     left: Vec<Cold>,
     walk: Walk,
-    /// How often the piece was bad, or could not be read.
+    /// The number of consecutive invalid or failed reads of the current chunk.
     failures: u32,
 }
 
-/// How far the file was read.
+/// The position in the current file.
 #[derive(Clone, Copy, Debug, Default)]
 struct Walk {
     sector: u32,
-    /// How many groups came, and sectors of the one that is coming.
+    /// The number of complete groups so far.
     groups: u64,
+    /// The index of the next sector in its group.
     index: u16,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Seen {
-    /// There is more to read.
+    /// The file is intact so far, and there is more to read.
     Part,
     Intact,
     Damaged,
@@ -68,7 +70,7 @@ impl Scrubber {
         }
     }
 
-    /// Waits for the next piece.
+    /// Schedules the next read.
     pub(crate) fn wait(&mut self, now: Mono) {
         self.next = (self.interval.0 > 0).then(|| now + self.interval);
     }
@@ -77,17 +79,17 @@ impl Scrubber {
         self.next
     }
 
-    /// Holds what is true between any two steps.
+    /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
         contract!(
             probe,
             ScrubbingGoesOn,
             self.interval.0 == 0 || self.next.is_some() || self.reading.is_some(),
-            "nothing is read, and nobody will read on"
+            "scrubbing is enabled, but no read is running or scheduled"
         );
     }
 
-    /// Reads a piece when it is time for it. A round begins with all files that there are.
+    /// Submits the next read if it is due. At the start of a round, `all` supplies the files.
     pub(crate) fn on_deadline(
         &mut self,
         now: Mono,
@@ -113,7 +115,8 @@ impl Scrubber {
         }
     }
 
-    /// Takes a completion, if it is its own. Tells of a file that is damaged or gone, or cannot be read.
+    /// Handles a completion, and returns the file if it is corrupt, missing or unreadable. Ignores
+    /// the operations of other components.
     pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended) -> Option<Cold> {
         self.reading.take_if(|reading| *reading == op)?;
         self.wait(now);
@@ -123,8 +126,8 @@ impl Scrubber {
             Ok(DiskOk::Data(bytes)) => walk.read(cold, bytes, self.piece),
             _ => Seen::Damaged,
         };
-        // What is being written may be bad for a moment. A file that is gone stays so, and is missed only if it
-        // counts.
+        // A sector that is being written may be invalid for a moment, so retry. A missing file
+        // stays missing, and the caller decides whether it was still needed.
         let is_gone = *ended == Err(DiskError::NotFound);
         if seen == Seen::Damaged && !is_gone && self.failures + 1 < ATTEMPTS {
             self.failures += 1;
@@ -140,7 +143,7 @@ impl Scrubber {
 }
 
 impl Walk {
-    /// Goes through a piece, which is shorter than it could be at the end of the file.
+    /// Verifies one chunk. A chunk shorter than `piece` bytes is the end of the file.
     fn read(&mut self, cold: &Cold, bytes: &[u8], piece: u32) -> Seen {
         let (number, place, groups) = match &cold.holds {
             Holds::Segment(number, groups) => (*number, *number, groups),
@@ -155,9 +158,9 @@ impl Walk {
             let group = groups.start + self.groups;
             let sound = match Sector::read(place, self.sector, bytes) {
                 _ if self.sector == 0 => number_of(bytes) == Some(number),
-                // Groups begin on blocks of their own.
+                // Padding is valid only between groups.
                 Sector::Zero => self.index == 0,
-                // It came since, or was given up.
+                // The group was written after the round began, or is void.
                 Sector::Sound(head, _) if group >= groups.end => head.group >= groups.end,
                 Sector::Sound(head, _) if head.group == group && head.index == self.index => {
                     self.index = (self.index + 1) % head.count;
@@ -181,7 +184,7 @@ impl Walk {
     }
 }
 
-/// The number of the segment or the snapshot that this header is of, if it is intact.
+/// Returns the segment or snapshot number in a header, if the header is intact.
 fn number_of(bytes: &[u8]) -> Option<u64> {
     sector::is_sealed(bytes).then(|| u64_at(bytes, 16))
 }

@@ -1,36 +1,37 @@
-//! Sectors of a group: the frame around a piece of payload, bound to its place by the checksum.
+//! The sector format of a group: a header and up to 484 payload bytes. The checksum includes the
+//! sector's position, so it detects misdirected writes.
 
 use crc_fast::crc32_iscsi;
 
 use crate::config::SECTOR;
 
-/// Payload bytes in a sector.
+/// The maximum payload of a sector, in bytes.
 pub(crate) const PAYLOAD: usize = SECTOR - HEAD;
 const HEAD: usize = 28;
-/// The most sectors that a group may have.
+/// The maximum number of sectors in a group.
 pub(crate) const GROUP_MAX: u32 = u16::MAX as u32;
 
-/// What a sector of a group says of itself.
+/// The header fields of a sector of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Head {
-    /// The group that it belongs to.
+    /// The number of the sector's group.
     pub group: u64,
-    /// The highest group known to be synced when it was written.
+    /// The highest group known to be synced when the sector was written.
     pub synced: u64,
-    /// Its index in the group, from 0.
+    /// The sector's index in its group, from 0.
     pub index: u16,
-    /// Sectors in the group.
+    /// The number of sectors in the group.
     pub count: u16,
 }
 
-/// A sector, as it was found.
+/// The result of decoding a sector.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Sector<'a> {
-    /// Never written, or lost.
+    /// All zeros: the sector was never written, or the write was lost.
     Zero,
-    /// Neither zero nor sound.
+    /// Neither all zeros nor valid.
     Bad,
-    /// Sound, with its payload.
+    /// A valid sector, with its header and payload.
     Sound(Head, &'a [u8]),
 }
 
@@ -38,7 +39,7 @@ pub(crate) enum Sector<'a> {
 const ZEROS: [u8; SECTOR] = [0; SECTOR];
 
 impl<'a> Sector<'a> {
-    /// Reads the sector of this index (from 0, the header's) in the segment of this number.
+    /// Decodes and verifies sector `index` of `segment`. Index 0 is the segment's header.
     pub(crate) fn read(segment: u64, index: u32, bytes: &'a [u8]) -> Self {
         if bytes.len() != SECTOR {
             return Self::Bad;
@@ -52,7 +53,7 @@ impl<'a> Sector<'a> {
         Self::unverified(bytes)
     }
 
-    /// Reads what a sector says of itself, whatever its checksum.
+    /// Decodes a sector without verifying its checksum.
     pub(crate) fn unverified(bytes: &'a [u8]) -> Self {
         let head = Head {
             group: u64_at(bytes, 4),
@@ -73,49 +74,50 @@ impl<'a> Sector<'a> {
     }
 }
 
-/// Whether a sector was never written, or lost. One byte may have gone bad there since: any that was written has
-/// more that are not zero.
+/// Whether a sector counts as all zeros. One corrupt byte is tolerated, because every written
+/// sector has at least two non-zero bytes.
 pub(crate) fn is_zero(sector: &[u8]) -> bool {
     sector == ZEROS || sector.iter().filter(|byte| **byte != 0).nth(1).is_none()
 }
 
-/// Begins a sector of a file's own, a header or a copy of the promise, with the checksum of its rest.
+/// Stores the checksum of bytes 4..512 in bytes 0..4 of a file header or promise copy.
 pub(crate) fn seal(sector: &mut [u8]) {
     let sum = crc32_iscsi(&sector[4..]);
     sector[..4].copy_from_slice(&sum.to_le_bytes());
 }
 
-/// What marks the header of a segment.
+/// The magic number of a segment header.
 pub(crate) const SEGMENT: &[u8; 4] = b"SLG4";
-/// Those of earlier builds, which are read as well: without blocks, and with them.
+/// The magic numbers of earlier segment formats that are still read. `SLG2` has no block alignment.
 pub(crate) const OLDER_SEGMENTS: [&[u8; 4]; 2] = [b"SLG2", b"SLG3"];
-/// Of a copy of the promise.
+/// The magic number of a promise copy.
 pub(crate) const PROMISE: &[u8; 4] = b"SPR2";
-/// Of a snapshot.
+/// The magic number of a snapshot.
 pub(crate) const SNAPSHOT: &[u8; 4] = b"SSN1";
-/// Of a snapshot that a peer is sending.
+/// The magic number of a partly received snapshot.
 pub(crate) const PART: &[u8; 4] = b"SPT1";
 
-/// Whether a sealed header is of a format that this build does not know. One of another kind of file is
-/// damage: the disk put it there.
+/// Whether an intact header has a magic number that this version does not know.
+///
+/// The header of another kind of file is corruption instead: a misdirected write put it there.
 pub(crate) fn is_foreign(header: &[u8]) -> bool {
     let known = [SEGMENT, PROMISE, SNAPSHOT, PART];
     let mut known = known.iter().chain(&OLDER_SEGMENTS);
     !known.any(|magic| header[4..8] == **magic)
 }
 
-/// Whether such a sector is intact.
+/// Whether a file header or promise copy has the right length and checksum.
 pub(crate) fn is_sealed(sector: &[u8]) -> bool {
     sector.len() == SECTOR && sector[..4] == crc32_iscsi(&sector[4..]).to_le_bytes()
 }
 
-/// How many sectors a payload takes.
+/// Returns the number of sectors that `payload` bytes occupy.
 pub(crate) fn sectors(payload: usize) -> u32 {
     u32::try_from(payload.div_ceil(PAYLOAD))
         .expect("a group fits in a segment, which is at most 2^28 bytes")
 }
 
-/// Appends the sectors of a group that starts at sector `first` of `segment`. The payload is not
+/// Appends the sectors of a group that starts at sector `first` of `segment`. `payload` must not be
 /// empty.
 pub(crate) fn put_group(
     out: &mut Vec<u8>,
@@ -128,7 +130,7 @@ pub(crate) fn put_group(
     let count =
         u16::try_from(sectors(payload.len())).expect("a group has at most GROUP_MAX sectors");
     out.reserve(usize::from(count) * SECTOR);
-    // The pieces end first: there may be as many as there are numbers for them.
+    // The chunks come first in the zip, so that a group of maximum size cannot overflow the index.
     for (piece, index) in payload.chunks(PAYLOAD).zip(0u16..) {
         let start = out.len();
         out.resize(start + SECTOR, 0);
@@ -137,7 +139,7 @@ pub(crate) fn put_group(
         sector[12..20].copy_from_slice(&synced.to_le_bytes());
         sector[20..22].copy_from_slice(&index.to_le_bytes());
         sector[22..24].copy_from_slice(&count.to_le_bytes());
-        let used = u16::try_from(piece.len()).expect("a piece is at most 484 bytes");
+        let used = u16::try_from(piece.len()).expect("a sector's payload is at most 484 bytes");
         sector[24..26].copy_from_slice(&used.to_le_bytes());
         sector[HEAD..HEAD + piece.len()].copy_from_slice(piece);
         let sum = checksum(segment, first + u32::from(index), &sector[4..]);
@@ -145,7 +147,7 @@ pub(crate) fn put_group(
     }
 }
 
-/// The payload of a group, out of its sectors as [`put_group`] made them.
+/// Returns the payload of a group that [`put_group`] encoded.
 pub(crate) fn payload_of(sectors: &[u8]) -> Vec<u8> {
     let mut payload = Vec::with_capacity(sectors.len());
     for sector in sectors.chunks_exact(SECTOR) {
@@ -156,7 +158,7 @@ pub(crate) fn payload_of(sectors: &[u8]) -> Vec<u8> {
 }
 
 fn checksum(segment: u64, index: u32, rest: &[u8]) -> u32 {
-    // To copy a sector is quicker than to sum two pieces.
+    // Copying the sector is faster than computing the checksum over two slices.
     let mut placed = [0; 12 + SECTOR - 4];
     placed[..8].copy_from_slice(&segment.to_le_bytes());
     placed[8..12].copy_from_slice(&index.to_le_bytes());
@@ -187,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_of_two_sectors_reads_back() {
+    fn group_of_two_sectors_round_trips() {
         let payload: Vec<u8> = (0..=255).cycle().take(PAYLOAD + 1).collect();
         let bytes = group(&payload);
         assert_eq!(bytes.len(), 2 * SECTOR);
@@ -209,20 +211,20 @@ mod tests {
     }
 
     #[test]
-    fn a_group_has_as_many_sectors_as_there_are_numbers() {
+    fn group_of_maximum_size_round_trips() {
         let payload = vec![7; GROUP_MAX as usize * PAYLOAD];
         assert_eq!(payload_of(&group(&payload)), payload);
     }
 
     #[test]
-    fn a_sector_at_another_place_is_bad() {
+    fn misdirected_sector_is_invalid() {
         let bytes = group(b"x");
         assert_eq!(Sector::read(3, 6, &bytes), Sector::Bad);
         assert_eq!(Sector::read(4, 5, &bytes), Sector::Bad);
     }
 
     #[test]
-    fn a_flipped_bit_is_bad_where_something_was_written() {
+    fn bit_flip_invalidates_a_written_sector_but_not_a_zero_sector() {
         assert_eq!(Sector::read(3, 5, &[0; SECTOR]), Sector::Zero);
         let written = group(b"x");
         for (bytes, read) in [(&written[..], Sector::Bad), (&ZEROS, Sector::Zero)] {

@@ -1,4 +1,4 @@
-//! Segments: their names, their header, and the script that prepares one.
+//! Log segments: their file names, their header, and the disk operations that prepare one.
 
 use std::sync::Arc;
 
@@ -10,58 +10,60 @@ use crate::log::identity::Identity;
 use crate::log::sector::{self, OLDER_SEGMENTS, SEGMENT, u16_at, u64_at};
 use crate::probe::Probe;
 
-/// Nothing is cut.
+/// The value of [`Header::cut`] in a segment that voids no group.
 pub(crate) const NO_CUT: u64 = u64::MAX;
 
 /// The first sector of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Header {
-    /// Whose.
     pub identity: Identity,
     /// The segment's number.
     pub number: u64,
-    /// No group below this one is in the segment.
+    /// The segment holds no group below this one.
     pub first: u64,
-    /// The highest group known to be synced when this was written.
+    /// The highest group known to be synced when the header was written.
     pub synced: u64,
     /// Every group above this one in lower-numbered segments is void.
     pub cut: u64,
-    /// Sectors in the segment, the header's among them; a multiple of 8.
+    /// The number of sectors in the segment, including the header. A multiple of 8.
     pub sectors: u32,
-    /// Where groups begin.
+    /// The alignment of the segment's groups.
     pub grid: Grid,
-    /// The segment that the log continues from, or 0. If that file is gone, so is the cut in its header.
+    /// The segment that the log continues from, or 0. It lets recovery detect the loss of that
+    /// file, and so of the cut in its header.
     pub previous: u64,
-    /// For a segment written during a repair, the first file number of that boot; otherwise 0. The segment
-    /// counts only once a snapshot has this number or a higher one.
+    /// For a segment written during a repair, the first file number of that boot; otherwise 0. The
+    /// segment is valid only once a snapshot with this number or a higher one exists.
     pub provisional_since: u64,
 }
 
-/// Groups begin at each so many sectors: those of one block of the disk, which is lost as a whole.
+/// The alignment of groups: the number of sectors in a disk block. A power loss during a write may
+/// destroy a whole block, so no two groups share one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Grid(u32);
 
 impl Grid {
-    /// At each sector, whatever the disk writes as one.
+    /// No alignment: a group may start at any sector.
     pub(crate) const SECTORS: Self = Self(1);
 
     pub(crate) const fn of(config: &Config) -> Self {
         Self(config.block_bytes / SECTOR as u32)
     }
 
-    /// The first sector from this one on where a group may begin.
+    /// Rounds `sector` up to the next sector at which a group may start.
     pub(crate) const fn from(self, sector: u32) -> u32 {
         sector.next_multiple_of(self.0)
     }
 
-    /// Where the first group of a segment begins: not beside the header.
+    /// Returns the sector at which a segment's first group starts, in the block after the header.
     pub(crate) const fn first(self) -> u32 {
         self.from(1)
     }
 }
 
 impl Header {
-    /// Stands in for a header that is corrupt or missing. It claims nothing.
+    /// Returns a placeholder for a corrupt or missing header. It cuts nothing and proves nothing
+    /// synced.
     pub(crate) const fn unknown(number: u64) -> Self {
         Self {
             identity: Identity::UNKNOWN,
@@ -76,7 +78,7 @@ impl Header {
         }
     }
 
-    /// Whether this stands in for a header that is corrupt or missing.
+    /// Whether this is the placeholder for a corrupt or missing header.
     pub(crate) const fn is_unknown(&self) -> bool {
         self.sectors == 0
     }
@@ -92,21 +94,22 @@ impl Header {
         sector[32..40].copy_from_slice(&self.synced.to_le_bytes());
         sector[40..48].copy_from_slice(&self.cut.to_le_bytes());
         let eighths = u16::try_from(self.sectors / 8)
-            .expect("a segment is at most 2^28 bytes, as its configuration was checked for");
+            .expect("a valid configuration keeps a segment below 2^28 bytes");
         sector[50..52].copy_from_slice(&eighths.to_le_bytes());
-        sector[52] =
-            u8::try_from(self.grid.0.trailing_zeros()).expect("a power of two has 32 bits");
+        sector[52] = u8::try_from(self.grid.0.trailing_zeros())
+            .expect("a u32 has at most 32 trailing zeros");
         sector[72..80].copy_from_slice(&self.previous.to_le_bytes());
         sector[80..88].copy_from_slice(&self.provisional_since.to_le_bytes());
         sector::seal(sector);
     }
 
-    /// Whether a start or a failure began this segment. Those alone cut.
+    /// Whether the segment has a cut. Only a boot or a failed write or fsync starts such a segment.
     pub(crate) const fn cuts(&self) -> bool {
         self.cut != NO_CUT
     }
 
-    /// Reads the first sector of a file; none when it is damaged. Of another version: an error.
+    /// Decodes the first sector of a file. Returns `None` if it is corrupt, and an error if it is
+    /// intact but has an unknown format.
     pub(crate) fn read(bytes: &[u8]) -> Option<Result<Self, Foreign>> {
         let sector = bytes.get(..SECTOR)?;
         if !sector::is_sealed(sector) {
@@ -130,49 +133,48 @@ impl Header {
     }
 }
 
-/// A sound sector of another format.
+/// The error for an intact header with an unknown magic number.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Foreign;
 
-/// Sectors in the segments that this configuration makes.
+/// Returns the configured segment length in sectors.
 pub(crate) const fn sectors_of(config: &Config) -> u32 {
     config.segment_bytes / SECTOR as u32
 }
 
-/// The longest value that a record can carry, in bytes: some 31 MB.
+/// The maximum length of a value in a record, in bytes: about 31 MB.
 pub(crate) const VALUE_MAX: usize =
     sector::GROUP_MAX as usize * sector::PAYLOAD - crate::codec::record::OVERHEAD;
 
-/// The name of a segment in use.
+/// Returns the file name of a segment that is ready for use.
 pub(crate) fn log_name(number: u64) -> FileName {
     name("log-", number)
 }
 
-/// The name of a segment that is being prepared.
+/// Returns the file name of a segment that is being prepared.
 pub(crate) fn tmp_name(number: u64) -> FileName {
     name("tmp-", number)
 }
 
 pub(crate) fn name(prefix: &str, number: u64) -> FileName {
-    // By hand: each write and each sync names its file, and formatting costs more than either.
+    // Avoids `format!`, which costs more than the simulated write or fsync that needs the name.
     let mut digits = [b'0'; 20];
     let (mut left, mut first) = (number, digits.len());
     while left > 0 || first > digits.len() - 8 {
         first -= 1;
-        digits[first] = b'0' + u8::try_from(left % 10).expect("a digit");
+        digits[first] = b'0' + u8::try_from(left % 10).expect("a digit fits in a u8");
         left /= 10;
     }
     let digits = std::str::from_utf8(&digits[first..]).expect("digits are ASCII");
-    FileName::joined(prefix, digits).expect(
-        "a prefix of at most 10 bytes and a number that is counted up by ones fit in 23 bytes",
-    )
+    FileName::joined(prefix, digits)
+        .expect("a prefix of at most 10 bytes and a number of at most 13 digits fit in 23 bytes")
 }
 
-/// Numbers from here on are in no name of ours: counted up by ones, none is ever reached, and the next
-/// one still fits in a name behind the longest prefix.
+/// A file with this number or a higher one is not the engine's. Counting never reaches the limit,
+/// and the successor of any lower number still fits in a name with the longest prefix.
 const NUMBER_END: u64 = 1_000_000_000_000;
 
-/// The number in a name of this prefix.
+/// Returns the number in `file`, if the name is `prefix` followed by a canonical number.
 pub(crate) fn number_in(file: FileName, prefix: &str) -> Option<u64> {
     let digits = file.as_bytes().strip_prefix(prefix.as_bytes())?;
     if digits.len() < 8 || (digits.len() > 8 && digits[0] == b'0') {
@@ -185,8 +187,8 @@ pub(crate) fn number_in(file: FileName, prefix: &str) -> Option<u64> {
     (number < NUMBER_END).then_some(number)
 }
 
-/// What to do, in order, to have a segment that may be used when the last of it is done. `payload`,
-/// unless empty, becomes its first group.
+/// Returns the operations that prepare a segment. The segment is usable once all of them have
+/// completed, in order. A non-empty `payload` becomes its first group.
 pub(crate) fn preparation<P: Probe>(header: &Header, payload: &[u8], probe: &mut P) -> Vec<DiskOp> {
     let first = header.grid.first();
     let mut data = Vec::new();
@@ -241,7 +243,7 @@ mod tests {
     };
 
     #[test]
-    fn a_header_reads_back_and_a_flipped_bit_is_damage() {
+    fn header_round_trips_and_any_bit_flip_is_detected() {
         let mut bytes = Vec::new();
         HEADER.put(&mut bytes);
         assert_eq!(Header::read(&bytes), Some(Ok(HEADER)));
@@ -254,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn names_carry_numbers() {
+    fn only_canonical_file_names_parse() {
         assert_eq!(log_name(7).as_str(), "log-00000007");
         assert_eq!(number_in(log_name(123_456_789), "log-"), Some(123_456_789));
         for wrong in [
@@ -265,7 +267,7 @@ mod tests {
             "log-0000000x",
         ] {
             assert_eq!(
-                number_in(FileName::new(wrong).expect("short"), "log-"),
+                number_in(FileName::new(wrong).expect("the name is valid"), "log-"),
                 None,
                 "{wrong}"
             );

@@ -1,5 +1,9 @@
-//! All files of a node behind one door: recovery first, then the log's writer and the promise's
-//! keeper.
+//! [`Store`], the node's single interface to its files.
+//!
+//! A boot first reads the files (`recovery`, `replay`). The store then routes requests and disk
+//! completions to the components that write the log (`writer`), the promise (`promise`), snapshots
+//! (`archive`), a partly received snapshot (`fetched`) and the space reserve (`reserve`), and to
+//! the scrubber (`scrub`). The parent module specifies the formats.
 
 use std::sync::Arc;
 
@@ -32,7 +36,7 @@ use crate::recovered::Recovered;
 use crate::snapshot::{Name, Part, Snapshot};
 use crate::time::{Mono, Now, Span, earlier};
 
-/// The files of a node.
+/// Recovers and maintains all files of a node, for one boot.
 #[derive(Clone, Debug)]
 pub(crate) struct Store {
     identity: Identity,
@@ -41,70 +45,75 @@ pub(crate) struct Store {
     scrub_interval: Span,
     scrub_bytes: u32,
     phase: Phase,
-    /// The record that stopped recovery.
+    /// The undecodable record that stopped recovery, if any.
     unsupported: Option<Unsupported>,
 }
 
 #[derive(Clone, Debug)]
 enum Phase {
+    /// Recovery is reading the files.
     Reading(Recovery),
-    /// The directory is being synced, as [`Found::needs_durable_names`] asks.
+    /// The directory is being synced, as [`Found::needs_durable_names`] requires.
     Settling {
         sync: OpId,
         backoff: Backoff,
         found: Box<Found>,
     },
-    /// What was found is being written anew; nothing is answered yet.
+    /// This boot's first segment and promise pair are being written. The node answers nothing yet.
     Opening {
         open: Open,
         recovered: Recovered,
-        /// Files that nothing rests on once all of this is durable, names and all.
+        /// Files to remove once the new segment and promise pair are durable.
         litter: Vec<FileName>,
-        /// The number of a file with parts of a snapshot.
+        /// The number of the `part-` file, if there is one.
         part: Option<u64>,
-        /// A directory sync that lets the older snapshot make room on a full disk.
+        /// On a full disk, the directory fsync after which the older snapshot can be removed.
         names_sync: Option<OpId>,
+        /// Whether the first segment is durable.
         log: bool,
+        /// Whether the promise pair is durable.
         promise: bool,
     },
     Ready(Open),
     Stopped,
 }
 
-/// What the files have to tell.
+/// An event that the store reports to the node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Told {
-    /// Recovery is over.
+    /// Recovery has finished.
     Ready(Recovered),
-    /// All records of this boot up to this one are durable.
+    /// All records of this boot up to and including this one are durable.
     Durable(Lsn),
     /// A promise of this ballot is durable.
     Promised(Ballot),
     /// A snapshot of all slots below this one is durable.
     Saved(Slot),
-    /// A file is damaged, and a new snapshot of all slots below this one makes up for it.
+    /// A file is corrupt. The replica must take a snapshot of at least the slots below this one,
+    /// which makes the file unnecessary.
     Damaged(Slot),
-    /// Much of the log is waste: the open slots are to be rewritten, and a snapshot taken.
+    /// Much of the log is obsolete. The replica must rewrite its open slots and take a snapshot.
     Crowded,
-    /// A peer was sending this snapshot when the node stopped, and these are its first bytes.
+    /// An earlier boot had received these first bytes of this snapshot from a peer.
     Begun(Name, Vec<u8>),
-    /// Files that were unreadable at boot have been read. Every record that is still missing from these was for
-    /// a slot that they show to be chosen.
+    /// Files that were unreadable at boot have now been read. Any record that is still missing was
+    /// for a slot that `records` show to be chosen.
     Reread {
         snapshot: Option<Snapshot>,
         records: Vec<Record>,
     },
     /// The disk has run out of space, or has enough again.
     Space(SpaceLevel),
-    /// Disk space is low, and a local snapshot would free some. No other snapshot is being written any more.
+    /// Disk space is low, and a local snapshot would free some. No other snapshot is being written.
     Compact,
-    /// Disk space is low. The replica answers with [`Store::on_open_bytes`].
+    /// Disk space is low. The node must pass the size of the replica's open slots to
+    /// [`Store::on_open_bytes`].
     MeasureOpenSlots,
-    /// The node has to stop.
+    /// The node must halt.
     Halt(Halt),
 }
 
-/// The files of a node that has never run.
+/// Returns the initial files of a new node: two copies of the zero promise.
 pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
     let identity = Identity::of(config);
     let copy = Copy {
@@ -121,7 +130,7 @@ pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
 }
 
 impl Store {
-    /// Starts a boot.
+    /// Starts recovery.
     pub(crate) fn boot(config: &Config, disk: &mut Disk<'_>) -> Self {
         let identity = Identity::of(config);
         let sectors = sectors_of(config);
@@ -136,7 +145,7 @@ impl Store {
         }
     }
 
-    /// Takes a completion.
+    /// Handles the completion of a disk operation.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
@@ -195,7 +204,7 @@ impl Store {
                 }
                 if names_sync.take_if(|sync| *sync == op).is_some() && ended.is_ok() {
                     open.keep_newest_snapshot_only(disk);
-                    // Later segments may void groups until the new segment does.
+                    // The cuts in later segments stay necessary until the new segment is durable.
                     let first = open.archive.newest().1.segment;
                     let is_unused = |file: &mut FileName| {
                         number_in(*file, "log-").is_none_or(|segment| segment < first)
@@ -214,7 +223,7 @@ impl Store {
                         probe,
                         NothingIsPendingOnceReady,
                         open.writer.is_idle(),
-                        "takes part while its log is still written anew"
+                        "the node became ready before the first segment of this boot was durable"
                     );
                     self.ready(now, disk)
                 } else {
@@ -223,7 +232,8 @@ impl Store {
             }
             Phase::Ready(open) => {
                 if ended == Err(DiskError::NoSpace) {
-                    // The next `poll` decides whether the log or a snapshot gets the released space.
+                    // The next `poll` decides whether the log or a snapshot gets the released
+                    // space.
                     open.writer.pause();
                 }
                 let told = open.on_disk(now, op, &ended, disk, probe);
@@ -237,7 +247,8 @@ impl Store {
         }
     }
 
-    /// Returns news that no single completion reports. Call it after each step, until it returns `None`.
+    /// Returns an event that no single completion reports. The node calls this after each step,
+    /// until it returns `None`.
     #[inline]
     pub(crate) fn poll<P: Probe>(
         &mut self,
@@ -252,14 +263,14 @@ impl Store {
             .or_else(|| open.manage_space(compaction, disk, probe))
     }
 
-    /// Takes the size of the replica's open slots, in answer to [`Told::MeasureOpenSlots`].
+    /// Receives the size of the replica's open slots, in answer to [`Told::MeasureOpenSlots`].
     pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
         if let Phase::Ready(open) = &mut self.phase {
             open.plan_rewrite(bytes);
         }
     }
 
-    /// Does what was put off until now.
+    /// Runs the retries and scrub reads that are due.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
         disk.on_deadline(now.mono);
         match &mut self.phase {
@@ -283,7 +294,7 @@ impl Store {
         }
     }
 
-    /// When the files want to be woken.
+    /// Returns the time at which [`Self::on_deadline`] must next be called.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Mono> {
         let [log, promises, snapshots, scrubbing] = self.alarms();
@@ -308,7 +319,8 @@ impl Store {
         }
     }
 
-    /// Holds that nobody waits for long before the next attempt: a disk that works again is used again.
+    /// Asserts that no timer is further away than the maximum backoff or the scrub interval, so
+    /// that a disk that works again is used again promptly.
     pub(crate) fn wakes_in_time<P: Probe>(&self, now: Mono, probe: &P) {
         if !probe.contracts() {
             return;
@@ -319,11 +331,11 @@ impl Store {
             probe,
             DisksAreTriedAgainSoon,
             alarms.iter().flatten().all(|alarm| *alarm <= last),
-            "at {now:?} the files wake up at {alarms:?}"
+            "a storage timer is too far ahead: at {now:?} the storage deadlines are {alarms:?}"
         );
     }
 
-    /// Appends records, oldest first; only once recovery is over.
+    /// Appends records to the log, oldest first. Ignored until recovery has finished.
     pub(crate) fn append<P: Probe>(
         &mut self,
         records: impl Iterator<Item = Record>,
@@ -336,14 +348,15 @@ impl Store {
         }
     }
 
-    /// The records that are appended next make up for earlier ones; only once recovery is over.
+    /// Notes that the next records supersede earlier ones. Ignored until recovery has finished.
     pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
         if let Phase::Ready(open) = &mut self.phase {
             open.writer.rewrites(rewritten);
         }
     }
 
-    /// Makes a promise durable; told at once when it is already. Only once recovery is over.
+    /// Makes a promise durable, and reports it at once if it already is. Ignored until recovery has
+    /// finished.
     pub(crate) fn promise<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -358,8 +371,8 @@ impl Store {
             .map(|Kept(ballot)| Told::Promised(ballot))
     }
 
-    /// Makes a snapshot durable, in place of one that is not yet, and cuts the log behind it; only once
-    /// recovery is over.
+    /// Makes a snapshot durable and then compacts the log. Cancels a snapshot that is still being
+    /// written. Ignored until recovery has finished.
     pub(crate) fn save<P: Probe>(
         &mut self,
         snapshot: Snapshot,
@@ -372,7 +385,8 @@ impl Store {
         }
     }
 
-    /// Keeps parts of a snapshot that a peer sends; only once recovery is over.
+    /// Stores a chunk of a peer's snapshot. Ignored until recovery has finished, and while disk
+    /// space is low.
     pub(crate) fn keep(&mut self, part: &Part, disk: &mut Disk<'_>) {
         if let Phase::Ready(open) = &mut self.phase
             && !open.space.is_low()
@@ -381,7 +395,7 @@ impl Store {
         }
     }
 
-    /// Holds what is true between any two steps.
+    /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
         let open = match &self.phase {
             Phase::Opening { open, .. } => open,
@@ -399,11 +413,11 @@ impl Store {
             probe,
             WhatIsDamagedDoesNotCount,
             open.ruins.iter().all(|ruin| !open.archive.counts(*ruin)),
-            "a damaged snapshot counts as one that is kept"
+            "a corrupt snapshot is counted among the retained snapshots"
         );
     }
 
-    /// The files that there are, or may be, as far as they are known; none before recovery is over.
+    /// Returns the files in use that exist or may exist, or `None` until recovery has finished.
     pub(crate) fn known_files(&self) -> Option<Vec<FileName>> {
         let Phase::Ready(open) = &self.phase else {
             return None;
@@ -423,28 +437,28 @@ impl Store {
         Some(files.chain(ruins.iter().copied()).collect())
     }
 
-    /// The record that this version cannot decode, if one stopped recovery.
+    /// Returns the record that this version cannot decode, if one stopped recovery.
     pub(crate) const fn unsupported(&self) -> Option<Unsupported> {
         self.unsupported
     }
 
-    /// Whether all records and promises that were asked for are durable.
+    /// Whether all requested records and promises are durable.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open) if open.writer.is_idle() && open.keeper.is_idle())
     }
 
-    /// Whether a file is damaged that only another snapshot makes up for, and that was told.
+    /// Whether a corrupt file awaits a new snapshot, and the replica has been asked to take one.
     pub(crate) const fn needs_snapshot(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open) if !open.ruins.is_empty() && open.damaged.is_empty())
     }
 
-    /// Whether a snapshot is on its way to the disk, or waits for another attempt.
+    /// Whether a snapshot is being written, awaits a retry, or has yet to be reported as saved.
     pub(crate) const fn saves(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open)
             if open.archive.saves() || matches!(open.repair, Some(Repair::Confirming { .. })))
     }
 
-    /// Roughly the bytes that are held for the files.
+    /// Returns the approximate memory held by the store's buffers, in bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         match &self.phase {
             Phase::Reading(recovery) => recovery.accounted_bytes(),
@@ -456,7 +470,7 @@ impl Store {
         }
     }
 
-    /// All names are durable, so the spent files can make room at once.
+    /// Removes the superseded segments and opens the store, once the directory fsync has succeeded.
     fn settle<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         let Phase::Settling { found, .. } = std::mem::replace(&mut self.phase, Phase::Stopped)
         else {
@@ -512,7 +526,8 @@ impl Store {
             synced: log.synced,
             cut: log.cut,
             above,
-            // The last boot may have released the reserve, and a full-size segment would take that room.
+            // The last boot may have released the reserve, and a full-size segment would take that
+            // room.
             begins_small: log.extents.len() > 1,
             extents: log.extents,
             is_provisional: lost.is_some(),
@@ -576,12 +591,13 @@ impl Store {
         if let Some(part) = part {
             open.fetched.read(part, disk);
         }
-        // Who has lost its log is repaired first.
+        // A lost log is handled by the repair, which ends with a snapshot of its own.
         if recovered.lost.is_none() {
             open.damaged.clone_from(&open.ruins);
         }
         if !open.damaged.is_empty() {
-            // What a snapshot is wanted for is told as an operation ends, and there may be no other for long.
+            // Corruption is only reported from a completion, and an idle node may have none for a
+            // long time.
             disk.submit(DiskOp::SyncDir);
         }
         open.scrubber.wait(now.mono);
@@ -609,7 +625,7 @@ mod tests {
     use crate::probe::Full;
     use crate::time::Wall;
 
-    /// Breaks something of files in good order, and looks.
+    /// Checks the invariants of a recovered store before and after `act` modifies it.
     fn broken(act: impl FnOnce(&mut Open)) {
         let config = Config {
             scrub_interval: Span(1),
@@ -624,7 +640,7 @@ mod tests {
         let mut store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out));
         while !matches!(store.phase, Phase::Ready(_)) {
             let Output::Disk { op, what } = out.remove(0) else {
-                panic!("a store asks only for disk operations");
+                panic!("expected only disk operations");
             };
             let ended = files.run(&what);
             let mut disk = Disk::new(&mut ops, &mut out);
@@ -643,13 +659,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract DisksAreTriedAgainSoon")]
-    fn a_disk_that_is_left_alone_for_long_breaks_a_contract() {
+    fn distant_storage_timer_fails_an_assertion() {
         broken(|open| open.scrubber.wait(Mono(1 << 60)));
     }
 
     #[test]
     #[should_panic(expected = "contract WhatIsDamagedDoesNotCount")]
-    fn a_damaged_snapshot_that_is_kept_breaks_a_contract() {
+    fn retaining_a_corrupt_snapshot_fails_an_assertion() {
         broken(|open| {
             let filed = Filed {
                 number: 7,
@@ -663,7 +679,7 @@ mod tests {
     }
 
     #[test]
-    fn what_has_come_of_a_snapshot_gives_way_when_there_is_no_room() {
+    fn full_disk_removes_the_partly_received_snapshot() {
         broken(|open| {
             let of = Name {
                 below: Slot(9),

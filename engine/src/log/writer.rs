@@ -1,11 +1,11 @@
-//! Appends records to the log: group commit, segments prepared ahead, and a new file after every
-//! failure.
+//! Appends records to the log, with group commit.
 //!
-//! Records that arrive while a group is being written and synced wait and make the next group
-//! together. Durability is told in order, by the last record of a group. After a failed write or
-//! sync the file is never trusted again: what was under way is carried into a new segment that cuts
-//! the old one. Attempts go on for ever; nothing here grows but the queue, which the replica's
-//! window bounds.
+//! Records that arrive while a group is being written and synced are queued, and form the next
+//! group. Durability is reported in order, as the [`Lsn`] of a group's last record.
+//!
+//! A segment is never written again after a failed write or fsync. The group in flight is copied to
+//! a new segment whose header voids the original. Attempts continue indefinitely. Meanwhile only
+//! the queue grows, and the replica's backlog limit bounds it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -32,37 +32,37 @@ use crate::probe::Probe;
 use crate::record::Record;
 use crate::time::{Mono, Now};
 
-/// What the writer starts from.
+/// The writer's initial state, from recovery.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Start {
     pub identity: Identity,
-    /// Sectors in the segments to be made.
+    /// The configured segment length in sectors.
     pub sectors: u32,
     pub grid: Grid,
-    /// No segment of this number or a higher one was ever there.
+    /// The number of the first new segment. No segment with this number or a higher one exists.
     pub number: u64,
-    /// The highest group that counts and is known to be synced.
+    /// The watermark: the highest valid group that is known to be synced.
     pub synced: u64,
-    /// What the first segment of this boot cuts.
+    /// The cut in the header of this boot's first segment.
     pub cut: u64,
-    /// The payload of the group above it, if that one counts.
+    /// The payload of the valid group above the watermark, or empty if there is none.
     pub above: Bytes,
-    /// The segments that are there.
+    /// The existing segments, oldest first.
     pub extents: Vec<Extent>,
-    /// The log is the new one of a repair, and counts only once a snapshot names it.
+    /// Whether this is the new log of a repair, which is valid only once a snapshot refers to it.
     pub is_provisional: bool,
-    /// The first segment is small, and later ones grow to `sectors`.
+    /// Whether the first segment is small. Later ones then double in size up to `sectors`.
     pub begins_small: bool,
 }
 
-/// Appends to the log.
+/// Writes records to the log and prepares its segments.
 #[derive(Clone, Debug)]
 pub(crate) struct Writer {
     identity: Identity,
-    /// Sectors in a segment, unless what has to go in it takes more.
+    /// The configured segment length in sectors. A segment is longer if a record needs it.
     sectors: u32,
     grid: Grid,
-    /// The number of the next segment that is made.
+    /// The number of the next segment.
     number: u64,
     /// The value of [`Header::provisional_since`](crate::log::segment::Header) in new segments.
     provisional_since: u64,
@@ -70,51 +70,54 @@ pub(crate) struct Writer {
     group: u64,
     /// The highest group known to be synced.
     synced: u64,
-    /// Where the next group goes; none while the log moves to a new file.
+    /// The position of the next group, or `None` while the log waits for a new segment.
     active: Option<Place>,
-    /// A segment that is ready for use.
+    /// A prepared segment that is not in use yet.
     spare: Option<Place>,
-    /// A segment that is being prepared: for the rescue if there is one, else as the spare.
+    /// The segment being prepared: for `rescue` if that is set, and otherwise as the spare.
     making: Option<Making>,
     rescue: Option<Rescue>,
     backoff: Backoff,
-    /// The segments that were used, oldest first; the active one is the last.
+    /// The segments that have been used, oldest first. The last is the active one.
     extents: Vec<Extent>,
-    /// The first group that is in the active segment alone, until it was told that this is synced.
+    /// The first group that exists only in the active segment. It is `u64::MAX` once
+    /// [`Self::has_begun_another`] has reported that group as synced.
     sole: u64,
-    /// A synced group may be in one segment alone, until that was told.
+    /// Whether a segment got its first synced group in a way that `sole` does not show, and
+    /// [`Self::has_begun_another`] has yet to report it.
     untold: bool,
-    /// Another segment was begun early, and there are so many that a snapshot is worth its while, until that was
-    /// told.
+    /// Whether boots and I/O errors have started so many segments that a snapshot is due. The store
+    /// clears the flag when it requests the snapshot.
     pub(crate) crowded: bool,
-    /// What is being rewritten, into this segment and later ones.
+    /// The rewrite of open slots in progress, and the first segment that may hold its records.
     rewritten: Option<(Rewritten, u64)>,
-    /// The space that the groups of this boot have taken.
+    /// The disk space that the groups of this boot have taken, in bytes.
     logged_bytes: u64,
     segment_size: SegmentSize,
-    /// A snapshot needs the space that is left.
+    /// Whether writing is suspended because a snapshot needs the remaining disk space.
     is_paused: bool,
     queue: VecDeque<Record>,
-    /// The last record that left the queue.
+    /// The last record that was taken from the queue.
     taken: Lsn,
     flight: Option<Flight>,
-    /// Kept empty between uses.
+    /// Scratch space that is empty between uses, as is `buffer`.
     payload: Vec<u8>,
     buffer: Vec<u8>,
 }
 
+/// A write position in a segment.
 #[derive(Clone, Copy, Debug)]
 struct Place {
     segment: u64,
-    /// The segment's name, made once.
+    /// The segment's cached file name.
     file: FileName,
     sector: u32,
-    /// Sectors in the segment.
+    /// The number of sectors in the segment.
     end: u32,
 }
 
 impl Place {
-    /// How long a payload may be that begins here.
+    /// Returns the maximum payload of a group that starts here, in bytes.
     const fn capacity(&self) -> usize {
         let left = self.end - self.sector;
         let group = if left < GROUP_MAX { left } else { GROUP_MAX };
@@ -122,7 +125,7 @@ impl Place {
     }
 }
 
-/// The group that is being written.
+/// The group that is being written or synced.
 #[derive(Clone, Debug)]
 struct Flight {
     file: FileName,
@@ -135,17 +138,18 @@ struct Flight {
     rest: Option<(u64, Bytes)>,
 }
 
-/// What the writer has to tell.
+/// An event that the writer reports after a completion.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Wrote {
-    /// The first segment of this boot is in use.
+    /// The first segment of this boot is durable and in use.
     Opened,
-    /// All records up to this one are durable.
+    /// All records up to and including this one are durable.
     Durable(Lsn),
 }
 
 impl Writer {
-    /// Starts a boot: prepares the segment that cuts what does not count and carries what does.
+    /// Starts to prepare this boot's first segment, which cuts the log at the watermark and holds a
+    /// copy of the valid group above it.
     pub(crate) fn open<P: Probe>(start: Start, disk: &mut Disk<'_>, probe: &mut P) -> Self {
         let rescue = Rescue::new(start.cut, start.above, None);
         let mut writer = Self {
@@ -186,7 +190,7 @@ impl Writer {
         writer
     }
 
-    /// The highest group that is known to be synced, and its segment.
+    /// Returns the highest group that is known to be synced, and its segment.
     pub(crate) fn synced_end(&self) -> SyncedEnd {
         let mut bases = self.extents.iter().map(|extent| extent.base);
         let holder = bases.rfind(|base| base.group <= self.synced);
@@ -196,13 +200,13 @@ impl Writer {
         }
     }
 
-    /// A durable snapshot names the log, so it is no longer provisional.
+    /// Ends the provisional state of a repair's log, once a durable snapshot refers to it.
     pub(crate) const fn confirm(&mut self) {
         self.provisional_since = 0;
     }
 
-    /// Whether since this was asked last a segment got its first synced group: without it the log would seem
-    /// to end before.
+    /// Returns whether a segment got its first synced group since the last call. The promise must
+    /// then record the new end of the log, or the loss of that segment would go undetected.
     pub(crate) const fn has_begun_another(&mut self) -> bool {
         let begun = self.synced >= self.sole;
         if begun {
@@ -211,18 +215,20 @@ impl Writer {
         std::mem::replace(&mut self.untold, false) || begun
     }
 
-    /// Puts a record at the end of the queue. [`pump`](Self::pump) starts writing.
+    /// Queues a record. [`pump`](Self::pump) starts the write.
     pub(crate) fn append(&mut self, record: Record) {
         self.queue.push_back(record);
     }
 
-    /// The records that are appended next make up for what the segments before the present one say of their slots.
+    /// Notes that the next records supersede the records for their slots in all segments before the
+    /// current one.
     pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
         let present = self.extents.last().map(|extent| extent.base.segment);
         self.rewritten = present.map(|segment| (rewritten, segment));
     }
 
-    /// All records up to this one are durable: no segment is needed for what they have rewritten.
+    /// Completes a rewrite if its last record is at or below `durable`. The earlier segments are
+    /// then no longer needed for the rewritten slots.
     pub(crate) fn let_go(&mut self, durable: Lsn) {
         let done = self.rewritten.take_if(|(some, _)| some.last <= durable);
         if let Some((Rewritten { from, .. }, segment)) = done {
@@ -233,7 +239,7 @@ impl Writer {
         }
     }
 
-    /// Where the log goes on for whoever knows all slots below this one.
+    /// Returns where replay must start after a snapshot of the slots below `below`.
     pub(crate) fn base<P: Probe>(&self, below: Slot, probe: &mut P) -> Base {
         let needed = self.extents.iter().find(|extent| extent.end > below);
         let (last, any) = (self.extents.last(), needed.is_some());
@@ -242,12 +248,12 @@ impl Writer {
         needed.map_or(Base::default(), |extent| extent.base)
     }
 
-    /// The first segment that is there.
+    /// Returns the start of the oldest segment.
     pub(crate) fn begins_at(&self) -> Option<Base> {
         self.extents.first().map(|extent| extent.base)
     }
 
-    /// No segment below this one is needed any more.
+    /// Removes all segments below `segment`.
     pub(crate) fn forget(&mut self, segment: u64, disk: &mut Disk<'_>) {
         let gone = self
             .extents
@@ -257,7 +263,7 @@ impl Writer {
         }
     }
 
-    /// Another segment is in use from the next group on.
+    /// Records that `segment` holds the groups from the next one on.
     fn enter(&mut self, segment: u64) {
         let group = self.group;
         self.extents.push(Extent {
@@ -268,21 +274,21 @@ impl Writer {
         });
     }
 
-    /// A segment that was prepared is in use from the next group on.
+    /// Makes a prepared segment the active one.
     fn go_on_in(&mut self, place: Place) {
-        // The last one may have got its only group just now.
+        // The previous segment's first group may have just been synced, and not be reported yet.
         self.untold |= self.synced >= self.sole;
         self.active = Some(place);
         self.enter(place.segment);
         self.sole = self.group;
     }
 
-    /// Starts a group if there is something to write and nothing under way.
+    /// Starts to write a group if records are queued and the writer is free.
     pub(crate) fn pump<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         if self.flight.is_some() || self.rescue.is_some() || self.is_paused {
             return;
         }
-        // The last one was damaged.
+        // The previous segment was closed early, because of corruption or for a compaction.
         if self.active.is_none()
             && let Some(place) = self.spare.take()
         {
@@ -298,7 +304,7 @@ impl Writer {
             probe,
             OneGroupAboveWatermark,
             self.group == self.synced + 1,
-            "group {} is begun when {} is synced",
+            "group {} was started while the last synced group is {}",
             self.group,
             self.synced
         );
@@ -327,7 +333,7 @@ impl Writer {
         }
     }
 
-    /// Takes a completion, if it is one of its own.
+    /// Handles a completion. Ignores the operations of other components.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
@@ -364,7 +370,7 @@ impl Writer {
         }
     }
 
-    /// Makes another attempt when it is time for it.
+    /// Retries the preparation of a segment if its backoff has expired.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
         if self.backoff.over(now.mono) {
             self.make(disk, probe);
@@ -375,12 +381,12 @@ impl Writer {
         self.backoff.until()
     }
 
-    /// Whether nothing is written, nor waits to be.
+    /// Whether every appended record is durable and the log is open.
     pub(crate) fn is_idle(&self) -> bool {
         self.flight.is_none() && self.rescue.is_none() && self.queue.is_empty()
     }
 
-    /// Roughly the bytes that wait here.
+    /// Returns the approximate memory held by records that are not durable yet, in bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         let queued: usize = self
             .queue
@@ -396,7 +402,8 @@ impl Writer {
                 .map_or(0, |rescue| rescue.payload.len())) as u64
     }
 
-    /// Where the first record of the queue fits; sees to a new segment if there is no such place.
+    /// Returns a position at which the first queued record fits. If there is none, starts to
+    /// prepare a segment and returns `None`.
     fn room<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) -> Option<Place> {
         let next = record::encoded_len(self.queue.front()?);
         let fits = |place: &Place| place.capacity() >= next;
@@ -415,7 +422,7 @@ impl Writer {
         None
     }
 
-    /// Encodes as many records as fit; says how many.
+    /// Moves as many queued records into `payload` as fit at `place`, and returns their number.
     fn fill(&mut self, place: Place) -> u64 {
         let capacity = place.capacity();
         let mut count = 0;
@@ -434,7 +441,7 @@ impl Writer {
         count
     }
 
-    /// Frames the payload for a place, and moves on behind it.
+    /// Encodes `payload` as a group at `place`, and advances the write position past it.
     fn frame(&mut self, place: Place) -> Bytes {
         self.buffer.clear();
         sector::put_group(
@@ -454,7 +461,7 @@ impl Writer {
         data
     }
 
-    /// Where the next group begins behind one that begins here.
+    /// Returns the sector of the next group, after a group with `payload` that starts at `sector`.
     fn behind(&self, sector: u32, payload: &[u8]) -> u32 {
         self.grid.from(sector + sector::sectors(payload.len()))
     }

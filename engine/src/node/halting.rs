@@ -1,4 +1,5 @@
-//! A halt that no restart forgets: what no later boot could find again is written down before.
+//! Persistent halts. A halt whose cause the next boot could not detect is first recorded in a
+//! `halt-` file.
 
 use synod_port::files::DiskOp;
 
@@ -9,20 +10,20 @@ use crate::log::recovery::HALTED;
 use crate::log::segment::name;
 use crate::time::{Mono, Span};
 
-/// So long a halt waits for the disk that is to remember it, which may hang.
+/// The maximum time that a halt waits for its file, since the disk may hang.
 const PATIENCE: Span = Span::from_millis(1000);
 
-/// A node that halts once that is durable.
+/// A halt that is delayed while its file is written.
 #[derive(Clone, Debug)]
 pub(super) struct Halting {
     halt: Halt,
     written: Script,
-    /// Then it halts in any case.
+    /// The time at which the node halts even if the file is not durable.
     pub(super) until: Mono,
 }
 
 impl Halting {
-    /// Begins to write it down; none when the next boot finds the same.
+    /// Starts to write the file. Returns `None` if this kind of halt needs no file.
     pub(super) fn begin(halt: Halt, now: Mono, disk: &mut Disk<'_>) -> Option<Self> {
         let Halt::TwoValuesChosen(Slot(slot)) = halt else {
             return None;
@@ -35,7 +36,7 @@ impl Halting {
         })
     }
 
-    /// Takes an input. Tells the halt when it is time for it.
+    /// Handles an input. Returns the halt once the write has finished, failed or timed out.
     pub(super) fn step(
         &mut self,
         now: Mono,

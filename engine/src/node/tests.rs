@@ -1,4 +1,4 @@
-//! A cluster of one on a fake disk, and frames that a node must not listen to.
+//! Tests of one node on a fake disk, as a cluster of one or with scripted frames from its peers.
 
 use std::collections::VecDeque;
 
@@ -77,17 +77,17 @@ impl<P: Probe + Clone> Host<P> {
                 Output::Disk { op, what } => self.under_way.push_back((op, what)),
                 Output::Reply { bytes, .. } => self
                     .replies
-                    .push(request::decode_reply(&bytes).expect("a node's own reply").1),
+                    .push(request::decode_reply(&bytes).expect("the reply decodes").1),
                 Output::Send { bytes, .. } => self
                     .sent
-                    .push(message::decode(&bytes).expect("a node's own message").1),
+                    .push(message::decode(&bytes).expect("the message decodes").1),
                 Output::Ready => self.ready = true,
                 Output::Halt(halt) => panic!("{halt}"),
             }
         }
     }
 
-    /// One disk operation, or else the next deadline.
+    /// Completes one disk operation, or else advances to the next deadline.
     fn turn(&mut self) {
         if let Some((op, what)) = self.under_way.pop_front() {
             let result = self.disk.run(&what);
@@ -105,10 +105,10 @@ impl<P: Probe + Clone> Host<P> {
             }
             self.turn();
         }
-        panic!("the node does not become ready");
+        panic!("the node did not become ready");
     }
 
-    /// Asks until the answer is not a refusal.
+    /// Retries a request until the reply is neither `NotLeader` nor `Busy`.
     fn ask(&mut self, request: &Request) -> Outcome {
         for _ in 0..100 {
             let bytes = request::encode_request(&mut Vec::new(), CLUSTER, request);
@@ -127,7 +127,7 @@ impl<P: Probe + Clone> Host<P> {
                 }
             }
         }
-        panic!("no answer to {request:?}");
+        panic!("no reply to {request:?}");
     }
 
     fn register(&mut self) -> SessionId {
@@ -185,7 +185,7 @@ impl<P: Probe + Clone> Host<P> {
 }
 
 #[test]
-fn a_cluster_of_one_keeps_what_it_answered_through_power_cuts() {
+fn acknowledged_writes_survive_power_loss() {
     let mut host = Host::new(config(0, 1), Full::new(None));
     let mut expected = Vec::new();
     for round in 0..6u8 {
@@ -213,7 +213,7 @@ fn a_cluster_of_one_keeps_what_it_answered_through_power_cuts() {
 }
 
 #[test]
-fn a_fork_goes_the_same_way() {
+fn cloned_node_behaves_identically() {
     let mut host = Host::new(config(0, 1), BugsOnly::new(None));
     let session = host.register();
     host.apply(
@@ -252,7 +252,7 @@ fn a_fork_goes_the_same_way() {
 }
 
 #[test]
-fn a_promise_is_answered_once_it_is_durable() {
+fn promise_is_sent_only_once_durable() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     let ballot = Ballot {
@@ -280,7 +280,7 @@ fn a_promise_is_answered_once_it_is_durable() {
 
 #[test]
 #[should_panic(expected = "contract WhatWaitsIsUnderWay")]
-fn a_promise_that_the_disk_is_not_asked_for_breaks_a_contract() {
+fn promise_that_never_reaches_the_store_fails_an_assertion() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     while !host.under_way.is_empty() {
@@ -293,13 +293,13 @@ fn a_promise_that_the_disk_is_not_asked_for_breaks_a_contract() {
         },
         from: Slot(0),
     };
-    let replica = host.node.replica.as_mut().expect("it has booted");
+    let replica = host.node.replica.as_mut().expect("the node has booted");
     replica.on_message(host.now, NodeId(0), prepare, &mut Effects::default());
     host.step(Input::Deadline);
 }
 
 #[test]
-fn frames_of_others_are_dropped_and_counted() {
+fn invalid_frames_are_dropped_and_counted() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     assert_eq!(
         host.hear(9, 0, 0, 1),
@@ -310,27 +310,27 @@ fn frames_of_others_are_dropped_and_counted() {
     );
     host.boot();
     assert_eq!(host.hear(9, 0, 0, 4).stale, 0);
-    assert_eq!(host.hear(9, 0, 0, 3).stale, 1, "of an earlier boot");
+    assert_eq!(host.hear(9, 0, 0, 3).stale, 1, "earlier incarnation");
     assert_eq!(
         host.hear(9, 2, 2, 3).stale,
         1,
-        "the other peer's boots are its own"
+        "incarnations are tracked per peer"
     );
-    assert_eq!(host.hear(8, 0, 0, 4).misdirected, 1, "of another cluster");
+    assert_eq!(host.hear(8, 0, 0, 4).misdirected, 1, "another cluster");
     assert_eq!(
         host.hear(9, 2, 0, 4).misdirected,
         2,
-        "not of whom is at the other end"
+        "sender differs from the connection's peer"
     );
-    assert_eq!(host.hear(9, 1, 1, 4).misdirected, 3, "of itself");
-    assert_eq!(host.hear(9, 3, 3, 4).misdirected, 4, "of nobody");
+    assert_eq!(host.hear(9, 1, 1, 4).misdirected, 3, "from itself");
+    assert_eq!(host.hear(9, 3, 3, 4).misdirected, 4, "from a non-member");
     let request =
         request::encode_request(&mut Vec::new(), CLUSTER, &Request::Register { nonce: 1 });
     host.step(Input::Message {
         from: NodeId(0),
         bytes: &request,
     });
-    assert_eq!(host.node.drops().misdirected, 5, "of another class");
+    assert_eq!(host.node.drops().misdirected, 5, "another class");
     host.step(Input::Request {
         from: ClientAddr(1),
         bytes: &request[1..],
@@ -338,7 +338,8 @@ fn frames_of_others_are_dropped_and_counted() {
     assert_eq!(host.node.drops().malformed, 1);
 }
 
-/// Hears of a value that no log can hold.
+/// Delivers an accept whose value is too large for the log, and returns the number of malformed
+/// frames.
 fn hears_too_much(probe: Full) -> u64 {
     let mut host = Host::new(config(1, 3), probe);
     host.boot();
@@ -357,18 +358,18 @@ fn hears_too_much(probe: Full) -> u64 {
 }
 
 #[test]
-fn a_value_that_the_log_cannot_hold_is_dropped() {
+fn oversized_value_is_dropped() {
     assert_eq!(hears_too_much(Full::without_contracts(None)), 1);
 }
 
 #[test]
 #[should_panic(expected = "contract PeersMakeSense")]
-fn a_peer_that_sends_what_no_log_can_hold_breaks_a_contract() {
+fn oversized_value_fails_an_assertion() {
     hears_too_much(Full::new(None));
 }
 
 #[test]
-fn a_damaged_catch_up_reply_is_dropped_or_with_the_bug_believed() {
+fn corrupt_catch_up_reply_is_dropped_unless_the_bug_is_injected() {
     let reply = Message::CatchUpReply {
         from: Slot(0),
         values: vec![Value::with_operation(&[1; 40])],
@@ -396,7 +397,7 @@ fn a_damaged_catch_up_reply_is_dropped_or_with_the_bug_believed() {
 }
 
 #[test]
-fn replies_name_their_request() {
+fn reply_identifies_its_request() {
     let mut host = Host::new(config(0, 1), ());
     host.boot();
     let session = host.register();
@@ -412,11 +413,12 @@ fn replies_name_their_request() {
         .replies
         .iter()
         .find(|reply| reply.to == RequestId::Nonce(77))
-        .expect("it is answered");
+        .expect("the request has a reply");
     assert!(matches!(reply.outcome, Outcome::Registered(other) if other != session));
 }
 
-/// Hears this of a peer, in an intact frame, and says how many messages were not credible.
+/// Delivers a message in an intact frame, and returns the total number of impossible messages
+/// dropped.
 fn hears<P: Probe + Clone>(host: &mut Host<P>, from: u8, message: &Message) -> u64 {
     let from = NodeId(from);
     let cluster = host.config.peer_cluster();
@@ -429,7 +431,7 @@ fn hears<P: Probe + Clone>(host: &mut Host<P>, from: u8, message: &Message) -> u
 }
 
 #[test]
-fn votes_that_go_backwards_are_refused() {
+fn accepted_with_unsorted_slots_is_dropped() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     let ballot = Ballot {
@@ -444,8 +446,8 @@ fn votes_that_go_backwards_are_refused() {
     assert_eq!(refuses(&mut host, 0, &accepted([5, 3])), 1);
 }
 
-/// Hears what breaks a contract on peers, and how many such messages came by now; all other contracts hold
-/// before and behind it.
+/// Like [`hears`], with assertions disabled during the delivery, since an impossible message would
+/// fail one.
 fn refuses(host: &mut Host<Full>, from: u8, message: &Message) -> u64 {
     let strict = std::mem::replace(host.node.probe_mut(), Full::without_contracts(None));
     let incredible = hears(host, from, message);
@@ -454,7 +456,7 @@ fn refuses(host: &mut Host<Full>, from: u8, message: &Message) -> u64 {
 }
 
 #[test]
-fn a_ballot_is_its_owners_alone() {
+fn message_with_another_nodes_ballot_is_dropped() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     let ballot = |node| Ballot {
@@ -510,7 +512,7 @@ fn a_ballot_is_its_owners_alone() {
 }
 
 #[test]
-fn one_wild_round_leaves_room_for_the_next_ballots() {
+fn huge_round_is_dropped_so_that_later_ballots_still_decode() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     let ballot = Ballot {
@@ -527,7 +529,7 @@ fn one_wild_round_leaves_room_for_the_next_ballots() {
         refuses(&mut host, 0, &Message::Reject { ballot, promised }),
         2
     );
-    // It canvasses, and what it says can be read: each message of its own is decoded here.
+    // The node starts a pre-vote. `Host::step` decodes the message, which checks the round's bound.
     while host.sent.is_empty() {
         host.turn();
     }
@@ -535,7 +537,7 @@ fn one_wild_round_leaves_room_for_the_next_ballots() {
 
 #[test]
 #[should_panic(expected = "contract PeersKeepToTheProtocol")]
-fn a_peer_that_speaks_for_another_breaks_a_contract() {
+fn message_with_another_nodes_ballot_fails_an_assertion() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     let ballot = Ballot {
@@ -546,7 +548,7 @@ fn a_peer_that_speaks_for_another_breaks_a_contract() {
 }
 
 #[test]
-fn one_wild_slot_is_neither_voted_for_nor_learned() {
+fn distant_slot_is_neither_accepted_nor_learned() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     let (slot, value) = (Slot(1 << 40), Value(b"x"[..].into()));
@@ -586,7 +588,7 @@ fn one_wild_slot_is_neither_voted_for_nor_learned() {
     assert!(host.under_way.is_empty());
 }
 
-/// Boots from what this node left behind, with another configuration.
+/// Boots a node, applies `change` to its configuration, and boots it again on the same files.
 fn comes_back_as(change: impl FnOnce(&mut Config)) {
     let mut host = Host::new(config(0, 3), BugsOnly::new(None));
     host.boot();
@@ -596,24 +598,24 @@ fn comes_back_as(change: impl FnOnce(&mut Config)) {
 }
 
 #[test]
-fn a_node_comes_back_with_another_window() {
+fn window_may_change_between_boots() {
     comes_back_as(|config| config.window = 7);
 }
 
 #[test]
-#[should_panic(expected = "the files are of a cluster of 3 nodes that keeps 256 sessions")]
-fn a_node_of_three_does_not_come_back_as_one_that_elects_itself() {
+#[should_panic(expected = "the files were written with nodes = 3 and sessions = 256")]
+fn changing_the_cluster_size_halts_the_node() {
     comes_back_as(|config| config.nodes = 1);
 }
 
 #[test]
-#[should_panic(expected = "the files are of a cluster of 3 nodes that keeps 256 sessions")]
-fn a_log_is_not_read_with_fewer_sessions_than_it_was_written_with() {
+#[should_panic(expected = "the files were written with nodes = 3 and sessions = 256")]
+fn changing_the_session_limit_halts_the_node() {
     comes_back_as(|config| config.sessions = 2);
 }
 
 #[test]
-fn a_peer_that_keeps_other_sessions_is_of_another_cluster() {
+fn frames_from_a_peer_with_another_session_limit_are_dropped() {
     let mut host = Host::new(config(1, 3), BugsOnly::new(None));
     host.boot();
     let message = Message::CatchUp { from: Slot(0) };
@@ -625,7 +627,7 @@ fn a_peer_that_keeps_other_sessions_is_of_another_cluster() {
 }
 
 #[test]
-fn a_disk_that_hangs_holds_a_bounded_number_of_votes() {
+fn backlog_stays_bounded_on_a_hung_disk() {
     let mut host = Host::new(config(1, 3), BugsOnly::new(None));
     host.boot();
     let ballot = Ballot {
@@ -640,7 +642,7 @@ fn a_disk_that_hangs_holds_a_bounded_number_of_votes() {
             chosen_below: Slot(0),
         };
         hears(&mut host, 0, &message);
-        host.node.replica().expect("it has booted").backlog()
+        host.node.replica().expect("the node has booted").backlog()
     };
     let backlog = config(1, 3).backlog;
     let most = backlog as u64;
@@ -651,8 +653,8 @@ fn a_disk_that_hangs_holds_a_bounded_number_of_votes() {
 }
 
 #[test]
-fn a_panic_while_the_log_is_applied_leaves_the_probe() {
-    /// Panics at the first fact, which tells what was recovered.
+fn probe_stays_reachable_after_a_panic_during_replay() {
+    /// A probe that panics at `Fact::Recovered`, the first instrumentation event.
     #[derive(Clone, PartialEq, Debug)]
     struct Fatal;
     impl Probe for Fatal {

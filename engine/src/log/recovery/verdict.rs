@@ -1,4 +1,4 @@
-//! What a node's files hold, once all of them were read.
+//! Evaluates the files that recovery has read: the node resumes, starts a repair or halts.
 
 use synod_port::files::FileName;
 
@@ -18,7 +18,7 @@ use crate::probe::Probe;
 use crate::record::Record;
 
 impl Recovery {
-    /// Judges the files as they have been read so far.
+    /// Evaluates the files as they have been read so far.
     pub(super) fn conclude<P: Probe>(&self, probe: &mut P) -> Result<Found, Halt> {
         let copy = self.promise(probe)?;
         let mut files = self.clone();
@@ -46,8 +46,9 @@ impl Recovery {
         Ok(found)
     }
 
-    /// Takes out the segments of repairs that wrote no snapshot. The node gave no promise and no vote during
-    /// such a repair, so the old log is judged as if the repair had never begun.
+    /// Removes from `segments` those of repairs that wrote no snapshot, and returns their names.
+    /// The node neither promised nor accepted during such a repair, so the old log is evaluated as
+    /// if the repair had never begun.
     fn take_abandoned_segments(&mut self) -> Vec<FileName> {
         let mut abandoned = Vec::new();
         self.segments.retain(|number, bytes| {
@@ -61,7 +62,8 @@ impl Recovery {
         abandoned
     }
 
-    /// Counts unreadable snapshots as corrupt. While the whole disk fails, the newest one is worth a halt.
+    /// Treats unreadable snapshots as corrupt. Halts instead if the newest snapshot is unreadable
+    /// and the whole disk may be failing.
     fn ruin_unread_snapshots(&mut self) -> Result<(), Halt> {
         let newest = self.snapshots.last_key_value().map(|(number, _)| *number);
         for what in &self.unread {
@@ -75,7 +77,7 @@ impl Recovery {
         Ok(())
     }
 
-    /// The start of a repair: the newest intact snapshot, and the records that can be salvaged.
+    /// Returns the starting point of a repair: the newest intact snapshot and the salvaged records.
     fn lost<P: Probe>(self, copy: Copy, why: Halt, probe: &mut P) -> Found {
         let logs = self.segments.keys().copied().chain(self.unread_segments());
         let snapshots = self.snapshots.keys();
@@ -107,9 +109,10 @@ impl Recovery {
         }
     }
 
-    /// Adds an empty file for each segment that the promise or a later header names and that is gone.
+    /// Adds an empty file for each missing segment that the promise or a later header names.
     ///
-    /// A gap in the group numbers does not always reveal such a loss: a group that the lost header voided
+    /// A gap in the group numbers does not always reveal such a loss: a group that the lost header
+    /// voided
     /// can fill the gap.
     fn add_missing_segments(&mut self, promised: u64) {
         let (mut named, mut limit) = (vec![promised], NO_CUT);
@@ -130,7 +133,8 @@ impl Recovery {
         }
     }
 
-    /// The records that are left of a damaged log, when all that is lost was about slots that are chosen.
+    /// Returns the remaining records of a corrupt log, if every lost record was for a chosen slot.
+    /// All groups up to `known` were synced.
     fn salvage<P: Probe>(
         &self,
         newest: Option<Base>,
@@ -142,7 +146,7 @@ impl Recovery {
             group: 1,
         });
         let mut unread = self.unread_segments();
-        // What has damaged a snapshot may have been the last write of the log, gone astray.
+        // A misdirected last write of the log may be the cause of a corrupt snapshot.
         if unread.any(|segment| segment >= base.segment) || !self.ruined.is_empty() {
             return None;
         }
@@ -151,22 +155,25 @@ impl Recovery {
         salvage(self.identity, &behind, base, known, probe)
     }
 
-    /// What the files hold when nothing is damaged that matters.
+    /// Replays the log from the newest intact snapshot, and selects the files to remove. Fails if
+    /// data that the node needs is corrupt.
     fn whole<P: Probe>(mut self, copy: Copy, probe: &mut P) -> Result<Found, Halt> {
         let snapshots: Vec<Filed> = std::mem::take(&mut self.snapshots).into_values().collect();
         let base = self.base(&snapshots, probe)?;
-        // An older snapshot is worth as much as the log behind it.
+        // An older snapshot is useful only if the log after it exists.
         let newest = snapshots.last().map(|newest| newest.number);
         let (mut snapshots, mut useless): (Vec<_>, Vec<_>) = snapshots
             .into_iter()
             .partition(|filed| Some(filed.number) == newest || self.has_log(filed.base));
-        // One that was removed is back if the power went too soon, and there may be no room for one more.
+        // A power loss can undo the removal of a snapshot, and the disk may have no room for an
+        // extra one.
         let older = snapshots.len().saturating_sub(archive::KEPT);
         useless.extend(snapshots.drain(..older));
         let segments = self.segments.split_off(&base.segment);
         let segments: Vec<_> = segments.into_iter().collect();
         let mut log = replay(self.identity, &segments, base, copy.synced.group, probe)?;
-        // What a peer's snapshot brought, no log says; but where each quorum is of all, this one voted for it.
+        // The values in a peer's snapshot are in no local log, unless every quorum includes this
+        // node, which has then accepted them all.
         let known = snapshots
             .last()
             .map_or(Slot(0), |newest| newest.snapshot.below);
@@ -175,7 +182,7 @@ impl Recovery {
         if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {
             return Err(Halt::SnapshotLost);
         }
-        // Of the segments below, those that an older snapshot needs go when it goes.
+        // Earlier segments that the older snapshot needs stay until that snapshot is removed.
         let needed = archive::needed_from(snapshots.iter().map(|filed| filed.base));
         let older = self.segments.split_off(&needed.segment);
         let (perhaps, unneeded): (Vec<_>, Vec<_>) = self
@@ -188,8 +195,9 @@ impl Recovery {
         let mut older: Vec<_> = older.chain(perhaps.into_iter().map(Extent::of)).collect();
         older.sort_unstable_by_key(|extent| extent.base.segment);
         log.extents.splice(0..0, older);
-        // Each start begins a segment, and may have had nothing to put in it. What later ones say of earlier
-        // ones, the next one says as well. A snapshot that is damaged may name one, and come back.
+        // Every boot creates a segment, which may never get a synced group. This boot's segment
+        // repeats the cuts of such segments, so they can be removed, unless a snapshot names them.
+        // A snapshot that seems corrupt may name any segment, and may be readable at the next boot.
         let all_named = self.ruined.is_empty();
         let newest = newest.map(|newest| name(archive::PREFIX, newest));
         if newest.is_some_and(|newest| self.ruined.iter().any(|ruined| *ruined > newest)) {
@@ -211,7 +219,8 @@ impl Recovery {
         let useless = useless.iter().map(|filed| filed.number);
         let mut ruins = std::mem::take(&mut self.ruined);
         ruins.extend(useless.map(|number| name(archive::PREFIX, number)));
-        // Without it an older snapshot would seem to have its log.
+        // An unreadable segment stays, because without it an older snapshot would seem to have a
+        // complete log.
         ruins.extend(unneeded.into_iter().map(log_name));
         if snapshots.len() >= archive::KEPT {
             litter.append(&mut ruins);
@@ -240,13 +249,13 @@ impl Recovery {
         })
     }
 
-    /// Whether what cannot be read is damaged: the disk works.
+    /// Whether unreadable files count as corrupt, because the disk has passed its tests.
     pub(super) const fn is_damage(&self) -> bool {
         self.rounds == ROUNDS
     }
 
-    /// Whether the log goes on there, as far as can be told: its first segment is there, and none behind it is
-    /// known to be damaged.
+    /// Whether the log from `base` on seems usable: its first segment exists, and no later segment
+    /// is known to be corrupt.
     fn has_log(&self, base: Base) -> bool {
         let mut unread = self.unread_segments();
         if self.is_damage() {
@@ -257,7 +266,7 @@ impl Recovery {
         }
     }
 
-    /// Where the log goes on behind the newest snapshot, or begins.
+    /// Returns where replay starts: at the position in the newest snapshot, or else at group 1.
     fn base<P: Probe>(&self, snapshots: &[Filed], probe: &mut P) -> Result<Base, Halt> {
         let needed = snapshots.last().map_or(0, |newest| newest.base.segment);
         if let Some(segment) = self.unread_segments().find(|number| *number >= needed) {
@@ -270,7 +279,7 @@ impl Recovery {
         }
         let first = self.segments.first_key_value();
         let Some(newest) = snapshots.last() else {
-            // A first segment that begins later is what a snapshot left, if there was one.
+            // If the first segment starts after group 1, the log was compacted after a snapshot.
             let header = first.and_then(|(_, bytes)| Header::read(bytes)?.ok());
             let cut = header.is_some_and(|header| header.first > 1);
             let lost = cut && !self.ruined.is_empty();

@@ -1,10 +1,12 @@
-//! What a damaged log still says.
+//! Salvages the records of a corrupt log that can still be trusted.
 //!
-//! What was in a group that is lost nobody knows. But the hints around it tell which slots it can have been
-//! about: none below the hint before it, since those were chosen, and none from where the hint behind it says
-//! that the records ended. What was recorded before the damage about slots in between may have been overruled by
-//! what is lost, and counts no more. When all of those slots are chosen, this node knows what it may have forgotten,
-//! and others have it. Else nothing here is trusted.
+//! The content of a lost group is unknown, but the [`Record::ChosenBelow`] records around it bound
+//! its slots. They are at or above the `slot` of the preceding one, since lower slots were already
+//! chosen, and below the `end` of the following one. A lost record may have superseded an earlier
+//! record for a slot in that range, so those earlier records are dropped.
+//!
+//! If the log shows that all slots in the range are chosen, the node can learn them again from any
+//! peer that has them. Otherwise no record of the log is trusted.
 
 use synod_port::files::Bytes;
 
@@ -20,8 +22,11 @@ use crate::log::segment::Header;
 use crate::probe::Probe;
 use crate::record::Record;
 
-/// The records that are left in these segments, in order of their numbers, oldest first; the log goes on at
-/// `base`, and all groups up to `known` were synced. None when something may be lost that is not chosen.
+/// Returns the records that can be trusted, oldest first, or `None` if a record for a slot that is
+/// not known to be chosen may be lost.
+///
+/// `segments` are sorted by number. Replay starts at `base`, and all groups up to `known` were
+/// synced.
 pub(crate) fn salvage<P: Probe>(
     identity: Identity,
     segments: &[(u64, Bytes)],
@@ -59,7 +64,7 @@ pub(crate) fn salvage<P: Probe>(
     (ends && salvage.lost_below <= salvage.chosen).then_some(salvage.records)
 }
 
-/// Whether what is damaged may be a sector of this group, written to a place that is not its own.
+/// Whether any invalid sector may be a misdirected write of `group`.
 fn went_astray(segments: &[(u64, Bytes)], group: u64) -> bool {
     let is_there = |(number, bytes): &(u64, Bytes)| {
         let mut sectors = (0..).zip(bytes.chunks_exact(SECTOR));
@@ -72,8 +77,9 @@ fn went_astray(segments: &[(u64, Bytes)], group: u64) -> bool {
 
 /// Distrusts every group that a lost header may have voided.
 ///
-/// A header voids the groups above the watermark of its time, and their numbers are then used again. So
-/// before a segment without a header, a group counts only if those earlier segments prove it synced.
+/// A header voids the groups above the watermark of its time, and their numbers are then reused. So
+/// before a segment without a header, a group is valid only if the earlier segments prove it
+/// synced.
 fn assume_strictest_cuts(segments: &mut [Segment<'_>], base: Base) {
     let mut watermark = base.group - 1;
     for at in 0..segments.len() {
@@ -87,13 +93,13 @@ fn assume_strictest_cuts(segments: &mut [Segment<'_>], base: Base) {
 }
 
 struct Salvage {
-    /// The group that is looked for.
+    /// The next expected group.
     next: u64,
-    /// So far all slots below are known to be chosen.
+    /// The records so far show that all slots below this one are chosen.
     chosen: Slot,
-    /// So far what is lost was about slots below this one.
+    /// Every record lost so far was for a slot below this one.
     lost_below: Slot,
-    /// Behind the last group there is something damaged.
+    /// Whether corruption follows the last valid group.
     rotten: bool,
     records: Vec<Record>,
 }
@@ -126,11 +132,11 @@ impl Salvage {
             }
             at = end;
         }
-        // It may have been longer, or all of it was in what is damaged.
+        // Without a header the length is unknown, so later groups, or all of them, may be missing.
         self.rotten |= segment.header.is_unknown();
     }
 
-    /// A group is lost, or several.
+    /// Accounts for one or more lost groups.
     fn lose<P: Probe>(&mut self, probe: &mut P) {
         let chosen = self.chosen;
         self.lost_below = Slot::MAX;
@@ -139,7 +145,7 @@ impl Salvage {
         }
     }
 
-    /// Drops votes and values in other slots than these.
+    /// Keeps only the accepts and learned values whose slot satisfies `is_trusted`.
     fn trust(&mut self, is_right: impl Fn(Slot) -> bool) {
         self.records.retain(|record| match record {
             Record::Vote { slot, .. } | Record::Learned { slot, .. } => is_right(*slot),
@@ -154,7 +160,7 @@ impl Salvage {
                 self.chosen = self.chosen.max(*slot);
                 self.lost_below = self.lost_below.min(*end);
             }
-            // What is right in the slots below came with the snapshot.
+            // Only the snapshot has the chosen values of the slots below.
             Record::Installed { slot: below } => {
                 self.chosen = self.chosen.max(*below);
                 self.trust(|slot| slot >= *below);

@@ -1,4 +1,5 @@
-//! The files while the node runs: who takes a completion, and what becomes of what is damaged.
+//! The store after its files have been read: routes disk completions to the components, and
+//! replaces corrupt files.
 
 use synod_port::files::{DiskError, FileName, OpId};
 
@@ -19,6 +20,7 @@ use crate::log::writer::{Writer, Wrote};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
+/// The components of a store that has read its files.
 #[derive(Clone, Debug)]
 pub(super) struct Open {
     pub(super) writer: Writer,
@@ -26,9 +28,10 @@ pub(super) struct Open {
     pub(super) archive: Archive,
     pub(super) fetched: Fetched,
     pub(super) scrubber: Scrubber,
-    /// What a snapshot is still to make up for.
+    /// Corrupt files for which the replica has not been asked for a snapshot yet.
     pub(super) damaged: Vec<FileName>,
-    /// Files of a damaged log, and damaged snapshots, which go once a snapshot makes up for them.
+    /// Corrupt snapshots and the files of a corrupt log. They are removed once a new snapshot is
+    /// durable.
     pub(super) ruins: Vec<FileName>,
     pub(super) repair: Option<Repair>,
     pub(super) space: Space,
@@ -43,7 +46,8 @@ impl Open {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
-        // `on_no_space` removes these two files, and would wait forever for an operation that has just ended.
+        // These two components go first. `on_no_space` removes their files, and would wait forever
+        // for an operation that has just completed.
         if let Some((of, bytes)) = self.fetched.on_disk(op, ended, disk) {
             return Some(Told::Begun(of, bytes));
         }
@@ -52,7 +56,7 @@ impl Open {
             self.on_no_space(disk);
         }
         if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
-            // Nothing else tells of a last segment that is gone.
+            // Only the promise can reveal the loss of the last segment.
             if self.writer.has_begun_another() {
                 self.space.check_at = 0;
                 self.keeper.note(self.synced_end(), disk, probe);
@@ -87,7 +91,7 @@ impl Open {
             probe,
             EachSnapshotHasItsLog,
             self.writer.begins_at() <= oldest,
-            "the log begins at {:?}, and the older snapshot needs it from {oldest:?} on",
+            "the log starts at {:?}, but the oldest snapshot needs it from {oldest:?} onwards",
             self.writer.begins_at()
         );
         for file in self.ruins.drain(..) {
@@ -104,7 +108,7 @@ impl Open {
         None
     }
 
-    /// The end of the log that the promise is to describe.
+    /// Returns the end of the log that the promise must record.
     pub(super) fn synced_end(&self) -> SyncedEnd {
         let old_end = self.repair.as_ref().and_then(Repair::old_end);
         old_end.unwrap_or_else(|| self.writer.synced_end())
@@ -117,7 +121,7 @@ impl Open {
         Some(Told::Saved(below))
     }
 
-    /// Reads on, when it is time for it.
+    /// Submits the scrubber's next read if it is due.
     pub(super) fn scrub(&mut self, now: Mono, disk: &mut Disk<'_>) {
         let (writer, keeper, archive) = (&self.writer, &self.keeper, &self.archive);
         let all = || {
@@ -127,7 +131,7 @@ impl Open {
         self.scrubber.on_deadline(now, all, disk);
     }
 
-    /// A file is damaged, if it is still there: another takes its place.
+    /// Starts to replace a file that the scrubber found corrupt, unless it is no longer in use.
     fn replace<P: Probe>(
         &mut self,
         Cold { file, holds }: Cold,
@@ -162,15 +166,15 @@ impl Open {
         self.tell_of_damage()
     }
 
-    /// A snapshot is to make up for this file.
+    /// Notes that `file` needs a snapshot to replace it.
     fn miss(&mut self, file: FileName) {
         if !self.damaged.contains(&file) {
             self.damaged.push(file);
         }
     }
 
-    /// A snapshot makes up for what is damaged once the log goes on elsewhere: it would need the damaged
-    /// segment itself before.
+    /// Requests a snapshot that makes the corrupt files unnecessary. Waits until the log has left a
+    /// corrupt segment, because an earlier snapshot would still depend on that segment.
     fn tell_of_damage(&mut self) -> Option<Told> {
         let writer = &self.writer;
         if self.damaged.iter().any(|file| writer.ends_in(*file)) {

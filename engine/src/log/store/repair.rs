@@ -1,8 +1,9 @@
-//! The files during a repair. Nothing is irreversible until the repair's snapshot is durable.
+//! The store's state during a repair. Nothing is irreversible until the repair's snapshot is
+//! durable.
 //!
-//! The new log is provisional, and the promise goes on describing the old log. After a crash the next boot
-//! discards the new log and judges the old one again. So a read error that passes costs nothing, and salvaged
-//! records survive any number of crashes.
+//! The new log is provisional, and the promise keeps describing the old log. After a crash, the
+//! next boot discards the new log and evaluates the old one again. A transient read error therefore
+//! loses nothing, and salvaged records survive any number of crashes.
 
 use synod_port::files::OpId;
 
@@ -14,18 +15,19 @@ use crate::log::recovery::Recovery;
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
-/// How far a repair has come.
+/// The phase of a repair.
 #[derive(Clone, Debug)]
 pub(super) enum Repair {
     /// The snapshot is not durable yet.
     Provisional {
-        /// The end of the old log, as the promise has it.
+        /// The end of the old log, as recorded in the promise.
         old_end: SyncedEnd,
         /// Retries the files that could not be read at boot.
         reread: Option<Box<Recovery>>,
     },
-    /// The snapshot is durable. The node votes again once the promise describes the new log: otherwise losing
-    /// the snapshot's file could bring the old log back, without those votes.
+    /// The snapshot is durable. The node accepts again once the promise describes the new log.
+    /// Otherwise the loss of the snapshot's file could bring back the old log, without the new
+    /// accepts.
     Confirming {
         /// The first slot that is not in the snapshot.
         below: Slot,
@@ -35,7 +37,8 @@ pub(super) enum Repair {
 }
 
 impl Repair {
-    /// The end of the log that the promise must keep, while the new log is provisional.
+    /// Returns the end of the old log, which the promise must keep while the new log is
+    /// provisional.
     pub(super) const fn old_end(&self) -> Option<SyncedEnd> {
         match self {
             Self::Provisional { old_end, .. } => Some(*old_end),
@@ -43,7 +46,7 @@ impl Repair {
         }
     }
 
-    /// The first slot that is not in the repair's snapshot, once the repair is complete.
+    /// Returns the first slot that is not in the repair's snapshot, once the repair is complete.
     pub(super) fn completed(&self, keeper: &Keeper) -> Option<Slot> {
         match self {
             Self::Confirming { below, new_end } if keeper.has_noted(*new_end) => Some(*below),
@@ -51,7 +54,7 @@ impl Repair {
         }
     }
 
-    /// The retry of unreadable files, while there is one.
+    /// Returns the recovery that retries the unreadable files, if there is one.
     pub(super) fn reread(&mut self) -> Option<&mut Recovery> {
         match self {
             Self::Provisional { reread, .. } => reread.as_deref_mut(),
@@ -59,7 +62,7 @@ impl Repair {
         }
     }
 
-    /// When the unreadable files are tried again.
+    /// Returns the time at which the unreadable files are retried.
     pub(super) fn deadline(&self) -> Option<Mono> {
         match self {
             Self::Provisional { reread, .. } => reread.as_ref()?.deadline(),
@@ -67,7 +70,7 @@ impl Repair {
         }
     }
 
-    /// Takes the completion of a retried read. Returns the old log once it can be trusted.
+    /// Handles the completion of a retried read. Returns the old log once it can be trusted.
     pub(super) fn on_disk<P: Probe>(
         &mut self,
         now: Now,

@@ -1,12 +1,16 @@
 //! Disk space: keeps enough in reserve to compact the log, and compacts when the disk is full.
 //!
-//! The node does not know the size of its disk. It holds a [`Reserve`] as large as its next snapshot can be, and
+//! The node does not know the size of its disk. It holds a [`Reserve`] as large as its next
+//! snapshot can be, and
 //! learns from a `NoSpace` error that space is low. Until the reserve is full again:
 //!
 //! 1. The replica takes no new commands ([`Told::Space`]).
-//! 2. The reserve, a partly fetched snapshot, the older snapshot and the log before the newest one are removed.
-//! 3. A snapshot is taken whenever it would free a segment. The log waits while a snapshot is written.
-//! 4. If that is not enough, the open accepts are copied to an empty segment, so that a snapshot frees all others.
+//! 2. The reserve, a partly fetched snapshot, the older snapshot and the log before the newest one
+//!    are removed.
+//! 3. A snapshot is taken whenever it would free a segment. The log waits while a snapshot is
+//!    written.
+//! 4. If that is not enough, the open accepts are copied to an empty segment, so that a snapshot
+//!    frees all others.
 //! 5. New segments are small. Afterwards they double in size up to the configured one.
 
 use std::ops::ControlFlow;
@@ -21,17 +25,18 @@ use crate::log::archive::Base;
 use crate::log::disk::Disk;
 use crate::probe::Probe;
 
-/// A node whose newest snapshot and the log behind it take less keeps no reserve.
+/// A node keeps no reserve while its newest snapshot and the log after it are smaller than this.
 const SMALL_BYTES: u64 = 32 << 10;
 
-/// Room for a few boots and elections, in blocks. Each sync of the log takes at least one block.
+/// Room for a few boots and elections, in blocks. Each fsync of the log takes at least one block.
 const SLACK_BLOCKS: u64 = 16;
 
 /// Room for new promise copies, a small segment and the sessions of a snapshot.
 const SLACK_BYTES: u64 = 16 << 10;
 
 impl Open {
-    /// An operation has failed for lack of space. Frees the files that nothing depends on.
+    /// Handles a `NoSpace` error: marks space as low, and removes the files that nothing depends
+    /// on.
     pub(super) fn on_no_space(&mut self, disk: &mut Disk<'_>) {
         self.space.full_compaction = match self.space.full_compaction {
             FullCompaction::NotNeeded if self.space.is_low() => FullCompaction::Due,
@@ -42,21 +47,24 @@ impl Open {
         self.space.reserve.release(disk);
         self.fetched.remove(disk);
         self.writer.shrink_segments(disk);
-        // A later file may only have been unreadable for a while, and may be the only copy of the state.
+        // A newer snapshot may have been unreadable only briefly, and may be the only copy of the
+        // state.
         let is_superseded = |file: &mut FileName| self.archive.supersedes(*file);
         self.ruins
             .extract_if(.., is_superseded)
             .for_each(|file| disk.remove(file));
     }
 
-    /// Removes the older snapshot and the log that only it needs. The newest one's name must be durable.
+    /// Removes the older snapshot and the log that only it needs. The newest one's name must be
+    /// durable.
     pub(super) fn keep_newest_snapshot_only(&mut self, disk: &mut Disk<'_>) {
         if let Some(base) = self.archive.keep_newest_only(disk) {
             self.writer.forget(base.segment, disk);
         }
     }
 
-    /// Takes the next step of space management, and returns a request to the replica if there is one.
+    /// Takes the next step of space management, and returns a request to the replica if there is
+    /// one.
     #[inline]
     pub(super) fn manage_space<P: Probe>(
         &mut self,
@@ -70,18 +78,18 @@ impl Open {
         if self.writer.logged_bytes() >= self.space.check_at {
             self.top_up_reserve(compaction.applied_below, disk);
         }
-        // Cleaning makes the log larger at first, so it waits for a full reserve.
+        // A rewrite makes the log larger at first, so it waits for a full reserve.
         let reserve = &self.space.reserve;
         let is_due = self.writer.crowded && reserve.held_bytes() >= reserve.target_bytes();
         self.writer.crowded &= !is_due;
         is_due.then_some(Told::Crowded)
     }
 
-    /// The bytes that the reserve must hold.
+    /// Returns the bytes that the reserve must hold.
     ///
-    /// The next snapshot is at most the newest one plus the commands since. Segments with accepts that are not
-    /// applied count in full: a lagging replica can free them only with a peer's snapshot of unknown size, so it
-    /// keeps half of its disk for that.
+    /// The next snapshot is at most the size of the newest one plus the commands since. Segments
+    /// with unapplied accepts count in full: a lagging replica can free them only with a peer's
+    /// snapshot of unknown size, so it keeps half of its disk for that snapshot.
     fn needed_bytes(&self, applied_below: Slot) -> u64 {
         let (snapshot, base) = self.archive.newest();
         snapshot + self.writer.usage(base, applied_below).to_reserve + self.slack_bytes()
@@ -121,7 +129,8 @@ impl Open {
         self.keep_newest_snapshot_only(disk);
         let applied_below = compaction.applied_below;
         let can_free = compaction.is_possible && self.writer.frees_a_segment(applied_below);
-        // A peer's snapshot that does not fit gives way to a local one, which makes room for it.
+        // A peer's snapshot that does not fit is cancelled, so that a local one can make room for
+        // it.
         if can_free && self.archive.cancel_failed_above(applied_below) {
             return Some(Told::Compact);
         }
@@ -154,7 +163,8 @@ impl Open {
         Some(Told::Space(SpaceLevel::Enough))
     }
 
-    /// Advances a full compaction while the log is idle. Breaks until the compaction is over.
+    /// Advances a full compaction while the log is idle. Returns `Break` until the compaction is
+    /// over.
     fn compact_fully<P: Probe>(
         &mut self,
         applied_below: Slot,
@@ -201,8 +211,9 @@ impl Open {
         }
     }
 
-    /// Decides whether to copy open slots of this size. A large copy frees little, and after a crash it
-    /// takes the room that a lagging replica needs for a peer's snapshot.
+    /// Decides whether to copy open slots of `open_bytes` to a new segment. A large copy frees
+    /// little, and after a crash it takes the room that a lagging replica needs for a peer's
+    /// snapshot.
     pub(super) fn plan_rewrite(&mut self, open_bytes: u64) {
         let log_bytes = self.writer.usage(Base::default(), Slot(0)).on_disk;
         // Headers and padding take up to two thirds of a small segment.

@@ -10,25 +10,26 @@ pub(crate) enum SpaceLevel {
     Low,
 }
 
-/// The replica's state, as far as it decides which files can go.
+/// The part of the replica's state that decides which files can be removed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Compaction {
     /// The first slot that is not applied.
     pub applied_below: Slot,
-    /// A snapshot is being serialised or written.
+    /// Whether a snapshot is being serialised or written.
     pub is_running: bool,
-    /// The replica can take a snapshot on request, which it cannot during a repair.
+    /// Whether the replica can take a snapshot on request. It cannot during a repair.
     pub is_possible: bool,
 }
 
-/// The progress of a full compaction, which also frees the last segment and segments with open accepts.
+/// The progress of a full compaction, which also frees the last segment and segments with open
+/// accepts.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum FullCompaction {
     /// Ordinary snapshots may still free enough.
     NotNeeded,
     Due,
-    /// The reserve grows to this size, to prove that a copy of the open accepts and a snapshot fit. It is
-    /// zero if no slot is open.
+    /// The reserve grows to `bytes`, to prove that a copy of the open accepts and a snapshot fit.
+    /// `bytes` is zero if no slot is open.
     Reserving {
         bytes: u64,
     },
@@ -36,9 +37,9 @@ pub(super) enum FullCompaction {
     Rotating {
         has_open_slots: bool,
     },
-    /// It is over once the log is idle.
+    /// The compaction ends once the log is idle.
     Ending,
-    /// Another one is due when either number changes.
+    /// Another compaction is due when either number changes.
     Done {
         logged_bytes: u64,
         applied_below: Slot,
@@ -50,9 +51,9 @@ pub(super) enum FullCompaction {
 pub(super) struct Space {
     pub reserve: Reserve,
     pub level: SpaceLevel,
-    /// The level that the replica knows of.
+    /// The level that was last reported to the replica.
     pub reported: SpaceLevel,
-    /// The reserve is large enough until the log has grown to this many bytes in this boot.
+    /// The number of bytes logged in this boot at which the reserve's size must be checked again.
     pub check_at: u64,
     pub full_compaction: FullCompaction,
 }

@@ -1,4 +1,4 @@
-//! The planted bugs of the files break a promise that the other tests hold the files to.
+//! Tests that each injected storage bug violates a guarantee that the other tests check.
 
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
@@ -13,14 +13,14 @@ use crate::log::store;
 use crate::log::tests::host::{Host, Step, boot, boot_under, config, lived, lives, on_blocks, run};
 use crate::probe::{BugsOnly, Full};
 
-/// Whether the fuzzed life of a store with this bug ends in a broken promise.
+/// Whether any of 3,000 random runs of a store with `bug` violates the model.
 fn caught(bug: Bug, faults: bool) -> bool {
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let strategy = (any::<u64>(), lives(faults));
     (0..3000).any(|_| {
         let (seed, steps) = strategy
             .new_tree(&mut runner)
-            .expect("nothing is rejected")
+            .expect("the strategy has no filter")
             .current();
         let life = std::panic::AssertUnwindSafe(|| {
             run(&mut on_blocks(seed, BugsOnly::new(Some(bug))), &steps)
@@ -30,7 +30,7 @@ fn caught(bug: Bug, faults: bool) -> bool {
 }
 
 #[test]
-fn planted_bugs_of_the_store_break_its_promise() {
+fn random_runs_detect_the_injected_storage_bugs() {
     let bugs = [
         (Bug::PromiseBeforeFsync, false),
         (Bug::AcceptedBeforeFsync, false),
@@ -59,7 +59,7 @@ fn planted_bugs_of_the_store_break_its_promise() {
 
 #[test]
 #[should_panic(expected = "contract EachSnapshotHasItsLog")]
-fn a_log_that_is_cut_behind_no_durable_snapshot_breaks_a_contract() {
+fn compaction_before_the_snapshot_is_durable_fails_an_assertion() {
     let some = [
         Step::Append(1500),
         Step::Append(1500),
@@ -76,21 +76,21 @@ fn damaged(files: &[(FileName, Vec<u8>)], file: usize, at: usize) -> Vec<(FileNa
     files
 }
 
-/// The files of a node that wrote a group in its first boot and two in its second, and how many
-/// records they hold.
+/// Returns the files of a node that wrote one group in its first boot and two in its second, and
+/// the number of records in them.
 fn three_groups() -> (Vec<(FileName, Vec<u8>)>, usize) {
     let (disk, whole) = lived(1, &[Step::Settle, Step::Append(9), Step::Settle]);
     (disk.image(), whole.records.len())
 }
 
 #[test]
-fn a_damaged_last_group_is_a_halt_or_with_the_bug_a_loss() {
+fn corrupt_last_group_is_detected_unless_the_bug_is_injected() {
     let (files, count) = three_groups();
-    // The last boot's segment has a group of three sectors, and the last.
+    // The last boot's segment has a group of three sectors, and then the last group.
     let at = files
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
-        .expect("each boot makes a segment");
+        .expect("each boot creates a segment");
     let bad = damaged(&files, at, 4 * SECTOR + 100);
     assert_eq!(
         boot(bad.clone()),
@@ -104,12 +104,12 @@ fn a_damaged_last_group_is_a_halt_or_with_the_bug_a_loss() {
 }
 
 #[test]
-fn a_damaged_earlier_group_is_a_halt_or_with_the_bug_a_loss() {
+fn corrupt_earlier_group_is_detected_unless_a_bug_is_injected() {
     let (files, count) = three_groups();
     let at = files
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
-        .expect("each boot makes a segment");
+        .expect("each boot creates a segment");
     let bad = damaged(&files, at, 2 * SECTOR + 100);
     assert_eq!(
         boot(bad.clone()),
@@ -128,23 +128,23 @@ fn a_damaged_earlier_group_is_a_halt_or_with_the_bug_a_loss() {
 }
 
 #[test]
-fn a_damaged_payload_is_a_halt_or_with_the_bug_another_record() {
+fn corrupt_payload_is_detected_unless_the_bug_is_injected() {
     let (disk, whole) = lived(1, &[Step::Settle, Step::Append(9), Step::Settle]);
     let files = disk.image();
     let at = files
         .iter()
         .position(|(name, _)| name.as_str() == "log-00000002")
-        .expect("each boot makes a segment");
+        .expect("each boot creates a segment");
     let bad = damaged(&files, at, 2 * SECTOR + 100);
     assert!(matches!(boot(bad.clone()), Err(Halt::LogDamaged { .. })));
     let found = boot_under(bad, BugsOnly::new(Some(Bug::CorruptEntryForwarded)));
-    let found = found.expect("what is rotten decodes");
+    let found = found.expect("the corrupt record decodes");
     assert_eq!(found.records.len(), whole.records.len());
     assert_ne!(found.records, whole.records);
 }
 
 #[test]
-fn a_group_at_the_place_of_the_last_is_a_halt_or_with_the_bug_a_loss() {
+fn misdirected_group_is_detected_unless_the_bug_is_injected() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
     host.settle();
     for size in [9, 12] {
@@ -155,8 +155,8 @@ fn a_group_at_the_place_of_the_last_is_a_halt_or_with_the_bug_a_loss() {
     assert_eq!(boot(files.clone()).map(|found| found.records.len()), Ok(2));
     let mut logs = files.iter_mut();
     let log = logs.find(|(name, _)| name.as_str() == "log-00000001");
-    let (_, log) = log.expect("the first boot makes a segment");
-    // The first group was written over the second, and not where it belongs.
+    let (_, log) = log.expect("the first boot creates a segment");
+    // A misdirected write put the first group over the second.
     log.copy_within(SECTOR..2 * SECTOR, 2 * SECTOR);
     log[SECTOR..2 * SECTOR].fill(0);
     let damage = Halt::LogDamaged {
@@ -170,7 +170,7 @@ fn a_group_at_the_place_of_the_last_is_a_halt_or_with_the_bug_a_loss() {
 }
 
 #[test]
-fn a_blank_disk_is_a_halt_or_with_the_bug_a_first_boot() {
+fn empty_disk_halts_unless_the_bug_is_injected() {
     assert_eq!(boot(Vec::new()), Err(Halt::PromiseLost));
     let amnesiac = BugsOnly::new(Some(Bug::AmnesiacRejoinsAsVoter));
     let found = boot_under(Vec::new(), amnesiac);
@@ -178,7 +178,7 @@ fn a_blank_disk_is_a_halt_or_with_the_bug_a_first_boot() {
 }
 
 #[test]
-fn a_lost_promise_is_a_halt_or_with_the_bug_forgotten() {
+fn lost_promise_halts_unless_the_bug_is_injected() {
     let (disk, whole) = lived(1, &[Step::Settle, Step::Promise, Step::Settle]);
     let files = disk.image();
     let copies: Vec<_> = (0..files.len())
@@ -194,7 +194,7 @@ fn a_lost_promise_is_a_halt_or_with_the_bug_forgotten() {
     );
 }
 
-/// What is promised after a promise was raised and its first copy has rotted.
+/// Raises the promise, corrupts copy A, and returns the promise that recovery finds.
 fn with_one_copy_left(bug: Option<Bug>) -> Result<Ballot, Halt> {
     let disk = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), disk, 0, BugsOnly::new(bug));
@@ -205,12 +205,12 @@ fn with_one_copy_left(bug: Option<Bug>) -> Result<Ballot, Halt> {
     let a = files
         .iter()
         .position(|(name, _)| name.as_str().starts_with("promise-a"))
-        .expect("there is a copy");
+        .expect("copy A exists");
     boot(damaged(&files, a, 33)).map(|found| found.promised)
 }
 
 #[test]
-fn a_promise_binds_after_a_restart_or_with_the_bug_does_not() {
+fn injected_bug_forgets_the_promise_at_restart() {
     let (disk, whole) = lived(1, &[Step::Settle, Step::Promise, Step::Settle]);
     assert!(whole.promised > Ballot::ZERO);
     let forgetful = BugsOnly::new(Some(Bug::PromiseForgottenAtRestart));
@@ -219,7 +219,7 @@ fn a_promise_binds_after_a_restart_or_with_the_bug_does_not() {
 }
 
 #[test]
-fn one_copy_is_not_two_and_is_enough_when_it_was_raised() {
+fn promise_survives_one_corrupt_copy_unless_a_bug_is_injected() {
     let raised = Ballot {
         round: 1,
         node: NodeId(0),
@@ -235,7 +235,7 @@ fn one_copy_is_not_two_and_is_enough_when_it_was_raised() {
 
 #[test]
 #[should_panic(expected = "contract OneGroupAboveWatermark")]
-fn a_group_behind_a_lost_one_trips_the_contract() {
+fn writing_after_an_unsynced_group_fails_an_assertion() {
     let mut host = Host::new(
         config(),
         FakeDisk::with(store::format(&config())),
@@ -251,7 +251,7 @@ fn a_group_behind_a_lost_one_trips_the_contract() {
 
 #[test]
 #[should_panic(expected = "contract PromiseMonotonic")]
-fn a_lower_promise_trips_the_contract() {
+fn lower_promise_fails_an_assertion() {
     let mut host = Host::new(
         config(),
         FakeDisk::with(store::format(&config())),

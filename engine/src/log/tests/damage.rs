@@ -1,5 +1,5 @@
-//! Damage is met with a halt, or with the whole content; never with a part of it, and never with a
-//! panic.
+//! Tests that recovery either detects corruption or returns the complete state. It must never
+//! return a part of the state, and never panic.
 
 use proptest::prelude::*;
 use synod_port::files::{DiskError, DiskOp, FileName};
@@ -16,7 +16,7 @@ use crate::log::tests::host::{
 use crate::probe::Full;
 use crate::recovered::Recovered;
 
-/// Damage is met with a halt, or with everything that is known.
+/// Asserts that recovery either failed or returned all records and the promise.
 fn judge(found: &Result<Recovered, Halt>, whole: &Recovered, what: &str) {
     if let Ok(found) = found {
         assert_eq!(found.records, whole.records, "{what}");
@@ -44,7 +44,7 @@ fn some_life() -> Vec<Step> {
 }
 
 #[test]
-fn a_flipped_bit_in_any_byte_of_any_file_is_met_with_a_halt_or_the_whole_content() {
+fn bit_flip_in_any_byte_is_detected_or_harmless() {
     let (disk, whole) = lived(1, &some_life());
     let mut files = disk.image();
     // Nothing reads the reserve.
@@ -61,7 +61,7 @@ fn a_flipped_bit_in_any_byte_of_any_file_is_met_with_a_halt_or_the_whole_content
             let written = files[file].1[sector..sector + SECTOR] != [0; SECTOR];
             assert!(
                 written || found.is_ok(),
-                "nothing is lost where nothing was"
+                "a bit flip in an unused sector must be harmless"
             );
             halts += usize::from(found.is_err());
         }
@@ -70,7 +70,7 @@ fn a_flipped_bit_in_any_byte_of_any_file_is_met_with_a_halt_or_the_whole_content
 }
 
 #[test]
-fn what_was_synced_before_the_last_promise_is_missed_when_it_is_gone() {
+fn loss_of_groups_synced_before_the_last_promise_is_detected() {
     let (disk, _) = lived_and_promised(3, &some_life());
     let files = disk.image();
     let mut logless = files.clone();
@@ -79,7 +79,7 @@ fn what_was_synced_before_the_last_promise_is_missed_when_it_is_gone() {
 
     let last = last_used(&files);
     let last = files.iter().position(|(name, _)| *name == last);
-    let last = last.expect("it is one of them");
+    let last = last.expect("the segment exists");
     let sectors = files[last].1.chunks_exact(SECTOR);
     let used = |(at, sector): (usize, &[u8])| sector.iter().any(|byte| *byte != 0).then_some(at);
     let used: Vec<usize> = sectors.enumerate().skip(1).filter_map(used).collect();
@@ -91,7 +91,7 @@ fn what_was_synced_before_the_last_promise_is_missed_when_it_is_gone() {
 }
 
 #[test]
-fn a_file_cut_at_any_byte_is_met_with_a_halt_or_the_whole_content() {
+fn truncation_at_any_byte_is_detected_or_harmless() {
     let (disk, whole) = lived(2, &some_life());
     let files = disk.image();
     for file in 0..files.len() {
@@ -101,14 +101,14 @@ fn a_file_cut_at_any_byte_is_met_with_a_halt_or_the_whole_content() {
             judge(
                 &boot(bad),
                 &whole,
-                &format!("{} cut to {length}", files[file].0),
+                &format!("{} truncated to {length}", files[file].0),
             );
         }
     }
 }
 
 #[test]
-fn a_file_that_has_grown_is_met_with_a_halt_or_the_whole_content() {
+fn trailing_bytes_are_detected_or_harmless() {
     let (disk, whole) = lived(2, &some_life());
     let files = disk.image();
     for file in 0..files.len() {
@@ -127,7 +127,7 @@ fn a_file_that_has_grown_is_met_with_a_halt_or_the_whole_content() {
 }
 
 #[test]
-fn a_sector_at_the_place_of_another_is_met_with_a_halt_or_the_whole_content() {
+fn misdirected_sector_is_detected_or_harmless() {
     let (disk, whole) = lived(4, &some_life());
     let files = disk.image();
     let places: Vec<_> = files
@@ -160,7 +160,7 @@ fn a_sector_at_the_place_of_another_is_met_with_a_halt_or_the_whole_content() {
 }
 
 #[test]
-fn a_file_under_the_name_of_another_is_met_with_a_halt_or_the_whole_content() {
+fn misnamed_file_is_detected_or_harmless() {
     let (disk, whole) = lived(5, &some_life());
     let files = disk.image();
     let last = last_used(&files);
@@ -168,30 +168,34 @@ fn a_file_under_the_name_of_another_is_met_with_a_halt_or_the_whole_content() {
     let names: Vec<FileName> = files
         .iter()
         .map(|file| file.0)
-        .chain(free.iter().map(|name| FileName::new(name).expect("short")))
+        .chain(
+            free.iter()
+                .map(|name| FileName::new(name).expect("the name is valid")),
+        )
         .collect();
     for file in 0..files.len() {
         for name in names.iter().filter(|name| **name != files[file].0) {
-            let what = format!("{} called {name}", files[file].0);
-            // As a copy: over what has that name, or beside everything.
+            let what = format!("{} named {name}", files[file].0);
+            // Copy the file to that name, replacing any file that has it.
             let mut copied = files.clone();
             copied.retain(|known| known.0 != *name);
             copied.push((*name, files[file].1.clone()));
             judge(&boot_twice(copied.clone(), &whole), &whole, &what);
-            // Moved away; when the last segment is no segment any more, nothing tells of it.
+            // Then remove the original. Skip the last segment if its new name is not a segment's,
+            // because recovery may be unable to detect that loss.
             copied.retain(|known| known.0 != files[file].0);
             if files[file].0 != last || name.as_str().starts_with("log-") {
                 judge(
                     &boot_twice(copied, &whole),
                     &whole,
-                    &format!("{what} alone"),
+                    &format!("{what}, original removed"),
                 );
             }
         }
     }
 }
 
-/// The last segment that holds a group; one that was prepared ahead may follow it.
+/// Returns the last segment that holds a group. A spare segment may follow it.
 pub(super) fn last_used(files: &[(FileName, Vec<u8>)]) -> FileName {
     let used = |(name, bytes): &&(FileName, Vec<u8>)| {
         name.as_str().starts_with("log-") && bytes[SECTOR..].iter().any(|byte| *byte != 0)
@@ -201,11 +205,11 @@ pub(super) fn last_used(files: &[(FileName, Vec<u8>)]) -> FileName {
         .filter(used)
         .map(|file| file.0)
         .max()
-        .expect("something was appended")
+        .expect("a record was appended")
 }
 
 #[test]
-fn what_a_failed_sync_carried_into_a_new_file_is_missed_when_that_is_gone() {
+fn loss_of_the_replacement_segment_after_a_failed_fsync_is_detected() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 4, ());
     host.settle();
     host.append(600);
@@ -218,11 +222,11 @@ fn what_a_failed_sync_carried_into_a_new_file_is_missed_when_that_is_gone() {
     let last = last_used(&files);
     files.retain(|(name, _)| *name != last);
     let found = boot(files).map(|found| found.records.len());
-    assert!(found.is_err(), "{found:?} records of two are enough");
+    assert!(found.is_err(), "recovery accepted {found:?} of two records");
 }
 
 #[test]
-fn an_older_snapshot_without_its_log_is_not_counted_on() {
+fn older_snapshot_without_its_log_is_replaced() {
     let disk = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), disk, 4, Full::new(None));
     host.settle();
@@ -238,28 +242,28 @@ fn an_older_snapshot_without_its_log_is_not_counted_on() {
     let mut files = host.disk.image();
     let is_of = |(name, _): &(FileName, Vec<u8>), prefix| name.as_str().starts_with(prefix);
     let first = files.iter().position(|file| is_of(file, "log-"));
-    files.remove(first.expect("there is a log"));
+    files.remove(first.expect("a segment exists"));
     host.disk = FakeDisk::with(files);
     host.restart(false);
     host.settle();
     assert!(host.ready && host.halted.is_none());
     grow(&mut host);
-    assert!(host.misses, "one snapshot is left");
+    assert!(host.misses, "only one snapshot is usable");
     let files = host.disk.image();
     let snapshots = files.iter().filter(|file| is_of(file, "snap-"));
     assert_eq!(snapshots.count(), 2);
 }
 
 #[test]
-fn a_missing_file_is_met_with_a_halt_or_the_whole_content() {
+fn missing_file_is_detected_or_harmless() {
     let (disk, whole) = lived(6, &some_life());
     let files = disk.image();
     for file in 0..files.len() {
         let mut bad = files.clone();
         let (name, _) = bad.remove(file);
         let found = boot_twice(bad, &whole);
-        judge(&found, &whole, &format!("{name} is gone"));
-        // Of the promise one copy is enough, and the end of the log is missed.
+        judge(&found, &whole, &format!("{name} is missing"));
+        // One promise copy suffices, and the loss of the last segment must be detected.
         if name.as_str().starts_with("promise-") {
             assert!(found.is_ok(), "{name}");
         } else if name == last_used(&files) {
@@ -269,7 +273,7 @@ fn a_missing_file_is_met_with_a_halt_or_the_whole_content() {
 }
 
 #[test]
-fn what_is_none_of_its_files_is_left_alone() {
+fn unrelated_files_are_ignored() {
     let (disk, whole) = lived(7, &some_life());
     for name in [
         "core",
@@ -284,27 +288,30 @@ fn what_is_none_of_its_files_is_left_alone() {
         "promise-b-9999999999999",
     ] {
         let mut files = disk.image();
-        files.push((FileName::new(name).expect("short"), b"anything".to_vec()));
+        files.push((
+            FileName::new(name).expect("the name is valid"),
+            b"anything".to_vec(),
+        ));
         judge(
-            &Ok(boot_twice(files, &whole).expect("nothing is damaged")),
+            &Ok(boot_twice(files, &whole).expect("the files are intact")),
             &whole,
             name,
         );
     }
     let mut files = disk.image();
     files.push((
-        FileName::new("tmp-00000099").expect("short"),
+        FileName::new("tmp-00000099").expect("the name is valid"),
         b"half a segment".to_vec(),
     ));
     judge(
-        &Ok(boot_twice(files, &whole).expect("nothing is damaged")),
+        &Ok(boot_twice(files, &whole).expect("the files are intact")),
         &whole,
         "a segment that was being prepared",
     );
 }
 
 #[test]
-fn a_zeroed_sector_costs_at_most_the_last_group_and_only_if_nothing_says_that_it_was_synced() {
+fn zeroed_sector_loses_at_most_the_group_above_the_watermark() {
     let (disk, whole) = lived(3, &some_life());
     let files = disk.image();
     let mut lost = 0;
@@ -330,7 +337,7 @@ fn a_zeroed_sector_costs_at_most_the_last_group_and_only_if_nothing_says_that_it
 }
 
 #[test]
-fn both_copies_of_the_promise_gone_is_a_halt() {
+fn losing_both_promise_copies_halts() {
     let mut files = store::format(&config());
     files[0].1[40] ^= 1;
     assert_eq!(
@@ -343,7 +350,7 @@ fn both_copies_of_the_promise_gone_is_a_halt() {
 }
 
 #[test]
-fn files_of_another_node_are_refused() {
+fn files_of_another_node_are_rejected() {
     let other = Config {
         node: NodeId(2),
         ..config()
@@ -352,7 +359,7 @@ fn files_of_another_node_are_refused() {
 }
 
 #[test]
-fn an_unreadable_disk_is_a_halt_after_a_few_attempts() {
+fn unreadable_disk_halts_after_retries() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
     for _ in 0..100 {
         if let Some((op, _)) = host.under_way.pop_front() {
@@ -366,14 +373,14 @@ fn an_unreadable_disk_is_a_halt_after_a_few_attempts() {
 }
 
 #[test]
-fn a_segment_that_alone_cannot_be_read_is_damaged() {
+fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
     let (disk, whole) = lived(3, &some_life());
     let damaged = Halt::LogDamaged {
         segment: 1,
         sector: 0,
     };
-    // When the rest of the disk fails, by the number of failures, and whether the segment can be read in the
-    // end.
+    // All reads fail while the number of failures is in `from..until`. `heals` says whether the
+    // segment is readable afterwards.
     for (from, until, heals, halt) in [
         (0, 0, false, Some(damaged)),
         (12, u32::MAX, false, Some(Halt::Unreadable)),
@@ -388,7 +395,8 @@ fn a_segment_that_alone_cannot_be_read_is_damaged() {
             let away = (from..until).contains(&failures);
             let bad = !heals || failures < until;
             match next {
-                // A copy of the promise may be as bad, and the other one tells that the disk works.
+                // One promise copy may be unreadable too, since the other shows that the disk
+                // works.
                 Some((op, DiskOp::Read { file, .. }))
                     if away
                         || (bad && file.as_str() == "log-00000001")
@@ -409,7 +417,7 @@ fn a_segment_that_alone_cannot_be_read_is_damaged() {
 }
 
 #[test]
-fn whom_nobody_can_repair_halts_for_good() {
+fn corrupt_log_halts_a_cluster_of_one() {
     let (node, nodes) = (NodeId(0), 1);
     let alone = Config {
         node,
@@ -425,7 +433,7 @@ fn whom_nobody_can_repair_halts_for_good() {
     let mut files = host.disk.image();
     let mut logs = files.iter_mut();
     let log = logs.find(|(name, _)| name.as_str().starts_with("log-"));
-    log.expect("there is one").1[SECTOR + 100] ^= 1;
+    log.expect("a segment exists").1[SECTOR + 100] ^= 1;
     let mut host = Host::new(alone, FakeDisk::with(files), 0, ());
     host.settle();
     let halt = host.halted;
@@ -433,7 +441,7 @@ fn whom_nobody_can_repair_halts_for_good() {
 }
 
 #[test]
-fn only_the_newest_snapshot_is_worth_a_halt_when_the_disk_fails() {
+fn unreadable_snapshot_on_a_failing_disk_halts_only_if_it_is_the_newest() {
     for (is_newest, halt) in [(false, None), (true, Some(Halt::Unreadable))] {
         let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
         host.settle();
@@ -452,7 +460,7 @@ fn only_the_newest_snapshot_is_worth_a_halt_when_the_disk_fails() {
         host.restart(true);
         let mut tried = false;
         while host.halted.is_none() && !host.ready {
-            // It cannot be read, and the trial whether the disk works at all fails once.
+            // The snapshot is unreadable, and the test of the disk fails once.
             let fails = |what: &DiskOp| match what {
                 DiskOp::Read { file, .. } => Some(*file) == bad,
                 DiskOp::Create(_) => !tried,
@@ -474,12 +482,12 @@ fn only_the_newest_snapshot_is_worth_a_halt_when_the_disk_fails() {
 }
 
 #[test]
-fn the_header_of_another_file_is_damage_and_no_foreign_format() {
+fn misdirected_header_is_corruption_and_not_an_unknown_format() {
     let (disk, whole) = lived(3, &some_life());
     let files = disk.image();
     let of = |prefix| {
         let is_it = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with(prefix);
-        files.iter().position(is_it).expect("it is there")
+        files.iter().position(is_it).expect("the file exists")
     };
     let (log, promise) = (of("log-"), of("promise-a"));
     let with = |to: usize, from: usize| {
@@ -488,13 +496,13 @@ fn the_header_of_another_file_is_damage_and_no_foreign_format() {
         files[to].1[..SECTOR].copy_from_slice(&header);
         boot(files)
     };
-    let found = with(promise, log).expect("the other copy does");
+    let found = with(promise, log).expect("the other copy suffices");
     assert_eq!(found.records, whole.records);
     assert_ne!(with(log, promise).err(), Some(Halt::Foreign));
 }
 
 #[test]
-fn starts_that_write_nothing_leave_no_files() {
+fn boots_without_writes_leak_no_files() {
     let files = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), files, 3, ());
     host.settle();
@@ -514,7 +522,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn any_damage_is_met_with_a_halt_or_the_whole_content(
+    fn random_corruption_is_detected_or_harmless(
         seed in any::<u64>(),
         steps in steps(true),
         bytes in prop::collection::vec((any::<usize>(), any::<usize>(), 1u8..), 1..4),
@@ -525,7 +533,7 @@ proptest! {
             let file = file % files.len();
             let at = at % files[file].1.len().max(1);
             if let Some(byte) = files[file].1.get_mut(at) {
-                // Flips only: a write of zeros over a whole sector is another matter.
+                // Only flip bits. Zeroing a whole sector can look like a torn write.
                 *byte ^= mask;
             }
         }
@@ -533,7 +541,7 @@ proptest! {
     }
 }
 
-/// Boots, and goes on as a node that repairs itself if its log is lost.
+/// Boots, and returns whether the log is corrupt. If so, the host continues as a node under repair.
 fn goes_on_lost(host: &mut Host<()>, whole: &Recovered) -> bool {
     host.asked = whole.promised;
     host.base.clear();
@@ -549,7 +557,7 @@ fn goes_on_lost(host: &mut Host<()>, whole: &Recovered) -> bool {
 }
 
 #[test]
-fn a_lost_log_stays_lost_until_a_snapshot_makes_up_for_it() {
+fn every_boot_detects_a_corrupt_log_until_a_snapshot_ends_the_repair() {
     let (disk, whole) = lived(1, &some_life());
     let files = disk.image();
     let mut lost = 0;
@@ -568,7 +576,7 @@ fn a_lost_log_stays_lost_until_a_snapshot_makes_up_for_it() {
                 host.restart(true);
                 assert!(
                     goes_on_lost(&mut host, &whole),
-                    "what was written since is no log"
+                    "the provisional log must not hide the corruption"
                 );
             }
             host.append(300);
@@ -594,13 +602,13 @@ fn a_lost_log_stays_lost_until_a_snapshot_makes_up_for_it() {
 }
 
 #[test]
-fn a_lost_log_that_nobody_repairs_fills_no_disk() {
+fn crash_loop_during_a_repair_leaves_a_bounded_number_of_segments() {
     let (disk, whole) = lived(1, &some_life());
     let mut files = disk.image();
     let log = files
         .iter_mut()
         .find(|file| file.0.as_str().starts_with("log-"));
-    log.expect("there is a log").1[SECTOR + 9] ^= 1;
+    log.expect("a segment exists").1[SECTOR + 9] ^= 1;
     let before = files.len();
     for operations in 0..60 {
         let mut host = Host::new(config(), FakeDisk::with(files.clone()), operations, ());
@@ -608,6 +616,6 @@ fn a_lost_log_that_nobody_repairs_fills_no_disk() {
         let most = segments_of_short_lives(&mut host, operations);
         assert!(most < before + 7, "{most} segments, of {before} files");
         host.restart(true);
-        assert!(goes_on_lost(&mut host, &whole), "it is as lost as before");
+        assert!(goes_on_lost(&mut host, &whole), "the log is still corrupt");
     }
 }

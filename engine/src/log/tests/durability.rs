@@ -1,4 +1,5 @@
-//! Whatever the disk loses, what was told to be durable comes back, in order.
+//! Tests that recovery returns, in order, all data that was reported durable, after any crash or
+//! I/O error.
 
 use proptest::prelude::*;
 use synod_port::files::{DiskOp, FileName};
@@ -19,7 +20,7 @@ use crate::record::Record;
 use crate::recovered::Recovered;
 
 #[test]
-fn incarnations_are_counted_from_one() {
+fn first_incarnation_is_one() {
     let found = boot(store::format(&config())).expect("the files are new");
     assert_eq!(
         found,
@@ -31,10 +32,10 @@ fn incarnations_are_counted_from_one() {
 }
 
 #[test]
-fn open_votes_go_once_all_that_rewrites_them_is_durable() {
+fn segment_with_open_accepts_is_removed_once_their_rewrite_is_durable() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
     host.settle();
-    // One more vote, and the two snapshots that it takes for anything to go. Nothing is chosen.
+    // Appends an accept, and takes the two snapshots that compaction needs. No slot is chosen.
     let has_the_first_after_a_vote = |host: &mut Host<()>| {
         host.append(2000);
         host.settle();
@@ -55,12 +56,15 @@ fn open_votes_go_once_all_that_rewrites_them_is_durable() {
     }
     let (from, last) = (Slot(0), Lsn(host.acked + 2));
     host.store.rewrites(Rewritten { from, last });
-    assert!(has_the_first_after_a_vote(&mut host), "one is missing");
+    assert!(
+        has_the_first_after_a_vote(&mut host),
+        "the rewrite lacks a record"
+    );
     assert!(!has_the_first_after_a_vote(&mut host));
 }
 
 #[test]
-fn a_promise_counts_whose_second_copy_was_written_over_the_first() {
+fn promise_survives_a_misdirected_write_of_copy_b_over_copy_a() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
     host.settle();
     host.promise();
@@ -69,8 +73,8 @@ fn a_promise_counts_whose_second_copy_was_written_over_the_first() {
     host.promise();
     host.settle();
     let is_copy = |(name, _): &(FileName, Vec<u8>)| name.as_str().starts_with("promise-");
-    let first = before.iter().position(is_copy).expect("there are two");
-    // What is left where it should be: of before, or nothing yet in a new file.
+    let first = before.iter().position(is_copy).expect("the copies exist");
+    // The file of copy B is stale, or is new and still empty.
     for left in [before[first + 1].1.clone(), Vec::new()] {
         let mut files = host.disk.image();
         files[first].1 = std::mem::replace(&mut files[first + 1].1, left);
@@ -79,7 +83,7 @@ fn a_promise_counts_whose_second_copy_was_written_over_the_first() {
 }
 
 #[test]
-fn records_that_come_together_share_a_sync() {
+fn queued_records_share_an_fsync() {
     let mut host = Host::new(config(), FakeDisk::with(store::format(&config())), 0, ());
     host.settle();
     (0..10).for_each(|_| host.append(8));
@@ -96,12 +100,12 @@ fn records_that_come_together_share_a_sync() {
     assert_eq!(
         (host.acked, syncs.len()),
         (10, 2),
-        "the first record alone, then the nine that waited for it"
+        "one fsync for the first record, and one for the nine queued behind it"
     );
 }
 
 #[test]
-fn segments_that_an_earlier_configuration_made_longer_are_read_whole() {
+fn longer_segments_of_an_earlier_configuration_are_read_in_full() {
     let longer = Config {
         segment_bytes: 4 * config().segment_bytes,
         ..config()
@@ -117,12 +121,12 @@ fn segments_that_an_earlier_configuration_made_longer_are_read_whole() {
         host.append(700);
         host.settle();
     }
-    let found = boot(host.disk.image()).expect("nothing is damaged");
+    let found = boot(host.disk.image()).expect("the files are intact");
     assert_eq!((found.records.len(), found.records), (20, host.appended));
 }
 
 #[test]
-fn starts_that_come_to_no_end_fill_no_disk() {
+fn crash_loop_leaves_a_bounded_number_of_segments() {
     for (bug, few) in [(None, true), (Some(Bug::ShortLivesPileUp), false)] {
         let most = (0..300).map(|seed| {
             let disk = FakeDisk::with(store::format(&config()));
@@ -136,13 +140,13 @@ fn starts_that_come_to_no_end_fill_no_disk() {
             assert!(host.ready && host.last.records.len() == 1);
             most
         });
-        let most = most.max().expect("there are some");
+        let most = most.max().expect("at least one seed ran");
         assert_eq!(most <= 7, few, "{most} segments");
     }
 }
 
 #[test]
-fn starts_and_failures_with_little_to_write_fill_no_disk() {
+fn nearly_empty_segments_of_restarts_and_io_errors_are_compacted() {
     for restarts in [true, false] {
         let disk = FakeDisk::with(store::format(&config()));
         let mut host = Host::new(config(), disk, 7, Full::new(None));
@@ -166,7 +170,7 @@ fn starts_and_failures_with_little_to_write_fill_no_disk() {
 }
 
 #[test]
-fn a_quiet_start_tells_of_a_damaged_snapshot_and_a_full_one_does_without() {
+fn boot_reports_a_corrupt_snapshot_or_removes_it_on_a_full_disk() {
     for full in [false, true] {
         let disk = FakeDisk::with(store::format(&config()));
         let mut host = Host::new(config(), disk, 0, Full::new(None));
@@ -182,7 +186,7 @@ fn a_quiet_start_tells_of_a_damaged_snapshot_and_a_full_one_does_without() {
                 .filter(|name| name.as_str().starts_with("snap-"))
                 .max()
         };
-        let newest = damaged(&host).expect("two were saved");
+        let newest = damaged(&host).expect("snapshots exist");
         host.disk.rot(newest, 100);
         host.lose_snapshot(Slot(1));
         for _ in 0..3 {
@@ -202,7 +206,7 @@ fn a_quiet_start_tells_of_a_damaged_snapshot_and_a_full_one_does_without() {
 }
 
 #[test]
-fn a_snapshot_whose_removal_the_power_took_back_goes_again() {
+fn snapshot_restored_by_a_power_loss_is_removed_again() {
     let disk = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), disk, 0, Full::new(None));
     host.settle();
@@ -228,20 +232,20 @@ fn a_snapshot_whose_removal_the_power_took_back_goes_again() {
 }
 
 #[test]
-fn what_has_come_of_a_snapshot_leaves_a_start_its_room() {
+fn boot_on_a_full_disk_removes_the_partly_received_snapshot() {
     let mut files = store::format(&config());
-    let part = FileName::new("part-00000007").expect("short");
+    let part = FileName::new("part-00000007").expect("the name is valid");
     files.push((part, vec![1; SECTOR]));
     let mut host = Host::new(config(), FakeDisk::with(files), 0, Full::new(None));
     for _ in 0..100 {
         host.disk.full = host.disk.image().iter().any(|(name, _)| *name == part);
         host.complete();
     }
-    assert!(host.ready, "there was room without it");
+    assert!(host.ready, "removing the file frees enough space");
 }
 
 #[test]
-fn one_failed_sync_and_a_kill_at_any_two_instants_cost_nothing() {
+fn failed_fsync_and_crash_at_any_points_lose_nothing() {
     for fail in 0..50 {
         for kill in 0..50 {
             let mut host = Host::new(
@@ -270,12 +274,12 @@ fn one_failed_sync_and_a_kill_at_any_two_instants_cost_nothing() {
 }
 
 #[test]
-fn a_segment_whose_name_may_be_durable_stays_until_another_has_all_of_it() {
+fn possibly_durable_segment_is_kept_until_its_replacement_is_durable() {
     let disk = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), disk, 1, Full::new(None));
     host.settle();
     host.append(701);
-    // The sync of the record fails, and then that of the directory behind the segment that carries it.
+    // The record's fsync fails, and then the directory fsync for the replacement segment.
     let (mut failures, mut most) = (0, 0);
     while !host.idle() {
         let next = host.under_way.front().map(|(_, what)| what);
@@ -291,7 +295,8 @@ fn a_segment_whose_name_may_be_durable_stays_until_another_has_all_of_it() {
     assert_eq!((failures, most, segments(&host)), (2, 3, 2));
 }
 
-/// Boots one of so many nodes that went on from a snapshot of a peer, which is damaged now.
+/// Boots a node of a cluster of `nodes` after the snapshot that it installed from a peer was
+/// corrupted.
 fn boots_without_what_was_installed(nodes: u8) -> Result<Recovered, Halt> {
     let config = Config { nodes, ..config() };
     let disk = FakeDisk::with(store::format(&config));
@@ -311,19 +316,22 @@ fn boots_without_what_was_installed(nodes: u8) -> Result<Recovered, Halt> {
     let mut files = host.disk.image();
     assert!(boot_as(config.clone(), files.clone(), ()).is_ok());
     let is_snapshot = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with("snap-");
-    let newest = files.iter().rposition(is_snapshot).expect("there are two");
+    let newest = files
+        .iter()
+        .rposition(is_snapshot)
+        .expect("snapshots exist");
     files[newest].1[SECTOR] ^= 1;
     boot_as(config, files, ())
 }
 
 #[test]
-fn an_older_snapshot_stands_for_one_that_was_installed_only_where_all_vote_for_all() {
+fn older_snapshot_replaces_an_installed_one_only_if_quorums_need_every_node() {
     assert_eq!(boots_without_what_was_installed(3), Err(Halt::SnapshotLost));
     assert!(boots_without_what_was_installed(2).is_ok());
 }
 
 #[test]
-fn a_kill_and_then_a_power_loss_around_a_snapshot_cost_nothing() {
+fn crash_and_power_loss_during_a_snapshot_lose_nothing() {
     for kill in 0..30 {
         for cut in 0..50 {
             let mut host = Host::new(
@@ -344,7 +352,10 @@ fn a_kill_and_then_a_power_loss_around_a_snapshot_cost_nothing() {
             host.restart(true);
             host.settle();
             let halted = host.halted;
-            assert!(host.ready, "killed at {kill}, cut at {cut}: {halted:?}");
+            assert!(
+                host.ready,
+                "killed at {kill}, power lost at {cut}: {halted:?}"
+            );
         }
     }
 }
@@ -353,7 +364,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
     #[test]
-    fn what_was_durable_comes_back_in_order_whatever_the_power_takes(
+    fn durable_records_survive_power_loss(
         seed in any::<u64>(),
         steps in lives(false),
     ) {
@@ -369,7 +380,7 @@ proptest! {
     }
 
     #[test]
-    fn a_power_loss_that_takes_whole_blocks_costs_nothing_that_was_durable(
+    fn durable_records_survive_power_loss_that_destroys_whole_blocks(
         seed in any::<u64>(),
         steps in lives(true),
     ) {
@@ -377,7 +388,7 @@ proptest! {
     }
 
     #[test]
-    fn what_was_durable_comes_back_in_order_on_a_failing_disk(
+    fn durable_records_survive_io_errors(
         seed in any::<u64>(),
         steps in lives(true),
     ) {

@@ -1,4 +1,5 @@
-//! A store on a fake disk, driven through a random life, with a model of what must come back.
+//! A test host that drives a store through random steps on a fake disk, and checks each recovery
+//! against a model.
 
 use std::collections::VecDeque;
 
@@ -27,7 +28,7 @@ pub(super) fn config() -> Config {
     }
 }
 
-/// A new store on a disk that writes blocks of 4 KiB, which it is told.
+/// Returns a new store on a disk with 4 KiB blocks, configured to match.
 pub(super) fn on_blocks<P: Probe>(seed: u64, probe: P) -> Host<P> {
     let config = Config {
         block_bytes: 8 * SECTOR as u32,
@@ -38,7 +39,7 @@ pub(super) fn on_blocks<P: Probe>(seed: u64, probe: P) -> Host<P> {
     Host::new(config, disk, seed, probe)
 }
 
-/// A store on a fake disk, and what must come back.
+/// A store on a fake disk, with a model of the state that recovery must return.
 pub(super) struct Host<P: Probe> {
     config: Config,
     pub(super) disk: FakeDisk,
@@ -51,20 +52,22 @@ pub(super) struct Host<P: Probe> {
     pub(super) halted: Option<Halt>,
     pub(super) ready: bool,
     pub(super) last: Recovered,
-    /// Certain to come back, in order, as far as no snapshot stands for it.
+    /// The records of earlier boots. Recovery must return them in order, unless a snapshot covers
+    /// them.
     pub(super) base: Vec<Record>,
-    /// The newest snapshot that is durable, and the last that was asked for: slots below.
+    /// The first slot that is not in the newest durable snapshot.
     saved: Slot,
+    /// The first slot that is not in the last requested snapshot.
     saving: Slot,
-    /// May come back as far as any prefix of at least `acked`.
+    /// The records of this boot. Recovery must return a prefix of at least `acked` of them.
     pub(super) appended: Vec<Record>,
     pub(super) acked: u64,
     pub(super) asked: Ballot,
     pub(super) promised: Ballot,
     pub(super) torn: u64,
-    /// It asked for a snapshot that makes up for damage.
+    /// Whether the store requested a snapshot to replace a corrupt file.
     pub(super) misses: bool,
-    /// It asked for one because of how many segments there are.
+    /// Whether the store requested a snapshot because it has too many segments.
     pub(super) crowded: bool,
 }
 
@@ -105,7 +108,7 @@ impl<P: Probe> Host<P> {
     pub(super) fn collect(&mut self, out: Outputs) {
         for output in out {
             let Output::Disk { op, what } = output else {
-                panic!("a store asks only for disk operations");
+                panic!("expected only disk operations");
             };
             self.under_way.push_back((op, what));
         }
@@ -161,7 +164,7 @@ impl<P: Probe> Host<P> {
     }
 
     pub(super) fn on_ready(&mut self, recovered: Recovered) {
-        // Who has lost its log goes on, and has nothing to show that could be compared.
+        // A store with a corrupt log starts a repair. The model treats that as a halt.
         if recovered.lost.is_some() {
             self.halted = recovered.lost;
             return;
@@ -172,21 +175,21 @@ impl<P: Probe> Host<P> {
         });
         assert!(below >= self.saved && below <= self.saving.max(self.saved));
         (self.saved, self.saving) = (below, below);
-        // What a snapshot stands for may be gone, segment by segment.
+        // Segments that the snapshot covers may have been removed.
         let whole = [&self.base[..], &self.appended].concat();
-        let start = usize::try_from(below.0).expect("few");
+        let start = usize::try_from(below.0).expect("the slot is small");
         let records = recovered.records.iter();
         let behind: Vec<_> = records.filter(|record| slot_of(record) >= below).collect();
         let end = start + behind.len();
         assert!(
             end as u64 >= self.base.len() as u64 + self.acked,
-            "{} records were durable, {end} came back of {}",
+            "{} records were durable, but {end} of {} were recovered",
             self.acked,
             whole.len()
         );
         assert!(
             behind.into_iter().eq(&whole[start..end]),
-            "the log is another behind slot {start}"
+            "the recovered log differs after slot {start}"
         );
         assert!(
             recovered.promised >= self.promised
@@ -194,7 +197,7 @@ impl<P: Probe> Host<P> {
         );
         assert!(
             recovered.incarnation > self.last.incarnation,
-            "an incarnation came twice"
+            "an incarnation was reused"
         );
         self.promised = recovered.promised;
         self.torn += u64::from(recovered.torn);
@@ -205,7 +208,7 @@ impl<P: Probe> Host<P> {
         self.ready = true;
     }
 
-    /// Ends one operation that is under way, any of them.
+    /// Completes a random running operation, or else advances to the next deadline.
     pub(super) fn complete(&mut self) {
         if self.halted.is_some() {
             return;
@@ -222,10 +225,7 @@ impl<P: Probe> Host<P> {
             });
         }
         let at = self.dice.roll(self.under_way.len() as u64) as usize;
-        let (op, what) = self
-            .under_way
-            .remove(at)
-            .expect("the die has as many sides");
+        let (op, what) = self.under_way.remove(at).expect("the index is in range");
         let (ended, now) = (self.disk.run(&what), self.now);
         self.with(|store, disk, probe| store.on_disk(now, op, ended, disk, probe));
     }
@@ -234,7 +234,7 @@ impl<P: Probe> Host<P> {
         self.halted.is_some() || (self.under_way.is_empty() && self.store.deadline().is_none())
     }
 
-    /// Who scrubs never comes to rest.
+    /// Runs until the store is idle. A store that scrubs never is, so it runs for 200 steps.
     pub(super) fn settle(&mut self) {
         let scrubs = self.config.scrub_interval > Span(0);
         for _ in 0..if scrubs { 200 } else { 10_000 } {
@@ -243,7 +243,7 @@ impl<P: Probe> Host<P> {
             }
             self.complete();
         }
-        assert!(scrubs, "the store does not come to rest");
+        assert!(scrubs, "the store did not become idle");
     }
 
     pub(super) fn append(&mut self, size: usize) {
@@ -271,7 +271,7 @@ impl<P: Probe> Host<P> {
         });
     }
 
-    /// Asks for a snapshot of all that was appended.
+    /// Requests a snapshot that covers all appended records.
     pub(super) fn save(&mut self) {
         let below = Slot((self.base.len() + self.appended.len()) as u64);
         if self.ready && below > self.saving {
@@ -283,7 +283,7 @@ impl<P: Probe> Host<P> {
         }
     }
 
-    /// What comes back begins with the snapshot of all slots below this one.
+    /// Makes the model expect recovery from the older snapshot of the slots below `below`.
     pub(super) const fn lose_snapshot(&mut self, below: Slot) {
         (self.saved, self.saving) = (below, below);
     }
@@ -299,7 +299,8 @@ impl<P: Probe> Host<P> {
         }
     }
 
-    /// The process dies, and starts again, with segments of any length. With the power, if it goes too.
+    /// Kills the process, with a power loss if `power` is set, and boots with a random segment
+    /// length.
     pub(super) fn restart(&mut self, power: bool) {
         for (_, op) in std::mem::take(&mut self.under_way) {
             self.disk.tear(&op, &mut self.dice);
@@ -317,7 +318,7 @@ impl<P: Probe> Host<P> {
     }
 }
 
-/// Records are numbered from 0.
+/// Returns a record's slot, which in these tests is its index in the log.
 const fn slot_of(record: &Record) -> Slot {
     match record {
         Record::Vote { slot, .. }
@@ -327,7 +328,7 @@ const fn slot_of(record: &Record) -> Slot {
     }
 }
 
-/// A snapshot of these slots, which is longer the more there are.
+/// Returns a deterministic snapshot whose size grows with `below`.
 pub(super) fn some_snapshot(below: Slot) -> Snapshot {
     let state = (0..below.0 * 100 + 1).map(|at| (at ^ below.0) as u8);
     Snapshot::new(below, state.collect())
@@ -347,7 +348,7 @@ pub(super) enum Step {
     Full(bool),
 }
 
-/// As [`steps`], with snapshots.
+/// Like [`steps`], with snapshots.
 pub(super) fn lives(faults: bool) -> impl Strategy<Value = Vec<Step>> {
     let saves = prop::collection::vec(any::<prop::sample::Index>(), 0..6);
     (steps(faults), saves).prop_map(|(mut steps, saves)| {
@@ -376,7 +377,8 @@ pub(super) fn steps(faults: bool) -> impl Strategy<Value = Vec<Step>> {
 }
 
 pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
-    // A power loss can bring back a snapshot that a full disk removed, without its log. It is then replaced.
+    // A power loss can bring back a snapshot that was removed on a full disk, without its log. The
+    // store then requests a replacement.
     let mut was_full = false;
     for step in steps {
         was_full |= host.disk.full;
@@ -396,7 +398,7 @@ pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
         assert_eq!(host.halted, None, "after {step:?}");
         assert!(
             !host.misses || was_full,
-            "nothing is damaged after {step:?}"
+            "false report of corruption after {step:?}"
         );
     }
     host.disk.full = false;
@@ -406,14 +408,15 @@ pub(super) fn run<P: Probe>(host: &mut Host<P>, steps: &[Step]) {
     assert!(host.ready && host.halted.is_none() && (!host.misses || was_full));
 }
 
-/// How many files the log has.
+/// Returns the number of segment files.
 pub(super) fn segments<P: Probe>(host: &Host<P>) -> usize {
     let names = host.disk.image().into_iter().map(|(name, _)| name);
     let logs = names.filter(|name| name.as_str().starts_with("log-"));
     logs.count()
 }
 
-/// The files of the log, while a life follows the other, each of so many operations of the disk.
+/// Runs a crash loop with `operations` disk operations per boot, and returns the peak number of
+/// segments.
 pub(super) fn segments_of_short_lives<P: Probe>(host: &mut Host<P>, operations: u64) -> usize {
     let mut most = 0;
     for life in 1..=40 {
@@ -425,14 +428,15 @@ pub(super) fn segments_of_short_lives<P: Probe>(host: &mut Host<P>, operations: 
     most
 }
 
-/// A disk with several boots, promises and groups on it, and what it holds.
+/// Runs `steps`, and then appends two records and a promise. Returns the disk and the state that
+/// recovery must find on it.
 pub(super) fn lived(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
     let mut host = grown(seed, steps);
     host.promise();
     ended(host)
 }
 
-/// The same, and the last promise was made when all of the log was synced.
+/// Like [`lived`], but the last promise is written after the whole log is synced.
 pub(super) fn lived_and_promised(seed: u64, steps: &[Step]) -> (FakeDisk, Recovered) {
     let mut host = grown(seed, steps);
     host.settle();
@@ -467,13 +471,13 @@ fn ended(mut host: Host<Full>) -> (FakeDisk, Recovered) {
     )
 }
 
-/// Boots on these files.
+/// Boots on `files`, without a probe.
 pub(super) fn boot(files: Vec<(FileName, Vec<u8>)>) -> Result<Recovered, Halt> {
     boot_under(files, ())
 }
 
-/// Boots on these files, loses the power at once, and boots again: what the first boot found, which
-/// is no more than the whole, must be there once more.
+/// Boots on `files`, cuts the power and boots again. The first boot must find a prefix of `whole`,
+/// and the second must find the same.
 pub(super) fn boot_twice(
     files: Vec<(FileName, Vec<u8>)>,
     whole: &Recovered,
@@ -490,13 +494,13 @@ pub(super) fn boot_twice(
     host.settle();
     assert!(
         host.ready && host.halted.is_none(),
-        "what one boot took for whole, the next one must: {:?}",
+        "the second boot rejected files that the first accepted: {:?}",
         host.halted
     );
     Ok(found)
 }
 
-/// Boots on these files under a probe.
+/// Boots on `files` with a probe.
 pub(super) fn boot_under(
     files: Vec<(FileName, Vec<u8>)>,
     probe: impl Probe,
@@ -504,7 +508,7 @@ pub(super) fn boot_under(
     boot_as(config(), files, probe)
 }
 
-/// Boots a node of this configuration. A log that is damaged is no log.
+/// Boots with `config`. A corrupt log is returned as an error, even if it could be repaired.
 pub(super) fn boot_as(
     config: Config,
     files: Vec<(FileName, Vec<u8>)>,
@@ -514,7 +518,7 @@ pub(super) fn boot_as(
     found.lost.map_or(Ok(found), Err)
 }
 
-/// Boots a node of this configuration, and tells what it comes back with.
+/// Boots with `config`, and returns the result of recovery.
 pub(super) fn recover(
     config: Config,
     files: Vec<(FileName, Vec<u8>)>,
@@ -524,7 +528,7 @@ pub(super) fn recover(
     let mut recovered = None;
     while recovered.is_none() && host.halted.is_none() {
         let Some((op, what)) = host.under_way.pop_front() else {
-            panic!("nothing under way, and neither ready nor halted");
+            panic!("the store is idle, but neither ready nor halted");
         };
         let (ended, now) = (host.disk.run(&what), host.now);
         let mut out = Outputs::new();
@@ -541,8 +545,6 @@ pub(super) fn recover(
         }
         host.collect(out);
     }
-    host.halted.map_or_else(
-        || Ok(recovered.expect("the loop ends with one of the two")),
-        Err,
-    )
+    host.halted
+        .map_or_else(|| Ok(recovered.expect("the store is ready or halted")), Err)
 }

@@ -1,4 +1,4 @@
-//! Properties of the files as a whole.
+//! Tests of the whole store on a fake disk.
 
 mod bugs;
 mod damage;

@@ -1,4 +1,5 @@
-//! What a damaged log still says is right, and it knows what it has lost.
+//! Tests that salvage returns no superseded record, and detects every loss outside the chosen
+//! slots.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +16,7 @@ use crate::log::tests::host::{Host, config, recover};
 use crate::probe::Full;
 use crate::record::Record;
 
-/// The slot that a vote or a value is for.
+/// Returns the slot of an accept or a learned value.
 const fn about(record: &Record) -> Option<Slot> {
     match record {
         Record::Vote { slot, .. } | Record::Learned { slot, .. } => Some(*slot),
@@ -23,8 +24,8 @@ const fn about(record: &Record) -> Option<Slot> {
     }
 }
 
-/// What a replica logs in a life in which values are overruled: it votes in a few open slots, hears now and then what
-/// is chosen, and says how far it knows that.
+/// Returns a random log in which records supersede each other: accepts in a few open slots, learned
+/// values, and an occasional commit index.
 fn some_records(dice: &mut Dice) -> Vec<Record> {
     let (mut records, mut chosen_below, mut end) = (Vec::new(), 0, 0);
     let mut known = BTreeSet::new();
@@ -63,7 +64,7 @@ fn some_records(dice: &mut Dice) -> Vec<Record> {
     records
 }
 
-/// The last record of each slot.
+/// Returns the last record of each slot.
 fn last_words(records: &[Record]) -> BTreeMap<Slot, &Record> {
     let said = records
         .iter()
@@ -71,7 +72,8 @@ fn last_words(records: &[Record]) -> BTreeMap<Slot, &Record> {
     said.collect()
 }
 
-/// The files of a node that has logged these, three in a group.
+/// Returns the files of a node that has logged `records`, three per group, and then a promise if
+/// `promises` is set.
 fn logged(seed: u64, records: &[Record], promises: bool) -> Vec<(FileName, Vec<u8>)> {
     let files = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), files, seed, Full::new(None));
@@ -91,15 +93,15 @@ fn logged(seed: u64, records: &[Record], promises: bool) -> Vec<(FileName, Vec<u
 }
 
 #[test]
-fn a_last_write_that_went_astray_is_missed() {
+fn misdirected_last_write_prevents_salvage() {
     let records = some_records(&mut Dice(1));
     let files = logged(1, &records, false);
     let last = last_used(&files);
     let last = files.iter().position(|(name, _)| *name == last);
-    let last = last.expect("it is one of them");
+    let last = last.expect("the segment exists");
     let mut sectors = files[last].1.chunks_exact(SECTOR);
     let used = sectors.rposition(|sector| *sector != [0; SECTOR]);
-    let used = used.expect("it is used") * SECTOR;
+    let used = used.expect("the segment holds a group") * SECTOR;
     let mut lost = 0;
     for file in 0..files.len() {
         if !files[file].0.as_str().starts_with("log-") {
@@ -110,7 +112,7 @@ fn a_last_write_that_went_astray_is_missed() {
             let moved = files[last].1[used..][..SECTOR].to_vec();
             bad[last].1[used..][..SECTOR].fill(0);
             bad[file].1[at..][..SECTOR].copy_from_slice(&moved);
-            let found = recover(config(), bad, ()).expect("the promise is whole");
+            let found = recover(config(), bad, ()).expect("the promise is intact");
             assert!(!found.lost_is_chosen, "moved to {} at {at}", files[file].0);
             lost += usize::from(found.lost.is_some());
         }
@@ -118,7 +120,8 @@ fn a_last_write_that_went_astray_is_missed() {
     assert!(lost > 50, "{lost}");
 }
 
-/// How many records that are left of damaged logs were overruled by what is lost.
+/// Corrupts random logs, and returns the number of salvaged records that a lost record had
+/// superseded.
 fn overruled(bug: Option<Bug>) -> usize {
     let (mut told, mut lost, mut left, mut wrong) = (0, 0, 0, 0);
     for seed in 0..300 {
@@ -135,7 +138,7 @@ fn overruled(bug: Option<Bug>) -> usize {
                 bytes[sector + 30] ^= 1;
             }
         }
-        let found = recover(config(), files, Full::new(bug)).expect("the promise is whole");
+        let found = recover(config(), files, Full::new(bug)).expect("the promise is intact");
         if found.lost.is_none() {
             assert_eq!(found.records, records, "seed {seed}");
             continue;
@@ -153,7 +156,7 @@ fn overruled(bug: Option<Bug>) -> usize {
             Record::ChosenBelow { slot, .. } => Some(*slot),
             _ => None,
         });
-        let open = chosen.max().expect("it says so")..;
+        let open = chosen.max().expect("a commit index was salvaged")..;
         let open = |words: &BTreeMap<Slot, &Record>| words.range(open.clone()).count();
         assert_eq!(open(&truth), open(&words), "seed {seed}");
         left += words.len();
@@ -166,7 +169,7 @@ fn overruled(bug: Option<Bug>) -> usize {
 }
 
 #[test]
-fn nothing_that_is_left_of_a_log_was_overruled_by_what_is_lost() {
+fn salvage_returns_no_record_that_a_lost_record_superseded() {
     assert_eq!(overruled(None), 0);
     assert!(overruled(Some(Bug::OverruledVotesAreLeft)) > 0);
 }

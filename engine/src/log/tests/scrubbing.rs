@@ -1,4 +1,5 @@
-//! Scrubbing finds nothing where nothing is damaged, whatever was torn, cut or written anew.
+//! Tests that the scrubber reports corruption, and never mistakes torn, void or rewritten data for
+//! it.
 
 use proptest::prelude::*;
 use synod_port::files::{DiskError, DiskOk};
@@ -19,7 +20,7 @@ use crate::time::{Mono, Span};
 
 proptest! {
     #[test]
-    fn what_is_whole_is_not_found_damaged(seed: u64, steps in lives(true)) {
+    fn intact_files_are_never_reported_corrupt(seed: u64, steps in lives(true)) {
         let config = Config {
             scrub_interval: Span::from_millis(1),
             scrub_bytes: SECTOR as u32 * (1 + seed as u32 % 9),
@@ -30,7 +31,8 @@ proptest! {
     }
 }
 
-/// How many attempts a copy of the promise takes that is read so each time, and whether it is damaged.
+/// Scrubs a promise copy whose reads all give the same result. Returns the number of attempts, and
+/// whether the copy was reported corrupt.
 fn judged(ended: &Ended) -> (u64, bool) {
     let (mut ops, mut out) = (Ops::default(), Vec::new());
     let mut scrubber = Scrubber::new(Span(1), 1 << 16);
@@ -51,17 +53,17 @@ fn judged(ended: &Ended) -> (u64, bool) {
             return (now - 1, false);
         }
         let Some(Output::Disk { op, .. }) = out.last() else {
-            panic!("something is read");
+            panic!("expected a read");
         };
         if scrubber.on_disk(Mono(now), *op, ended).is_some() {
             return (now, true);
         }
     }
-    panic!("it is never judged")
+    panic!("the scrubber never finished the file")
 }
 
 #[test]
-fn a_copy_is_damaged_that_is_gone_or_old_or_unreadable_again_and_again() {
+fn missing_stale_or_unreadable_promise_copy_is_corrupt() {
     let copy = |writes| {
         let copy = Copy {
             identity: Identity::of(&config()),
@@ -75,13 +77,13 @@ fn a_copy_is_damaged_that_is_gone_or_old_or_unreadable_again_and_again() {
     };
     assert_eq!(judged(&copy(7)), (1, false));
     assert_eq!(judged(&copy(8)), (1, false));
-    assert_eq!(judged(&copy(6)), (5, true), "a write of it was lost");
+    assert_eq!(judged(&copy(6)), (5, true), "a lost write");
     assert_eq!(judged(&Err(DiskError::Io)), (5, true));
     assert_eq!(judged(&Err(DiskError::NotFound)), (1, true));
 }
 
 #[test]
 #[should_panic(expected = "contract ScrubbingGoesOn")]
-fn a_scrubber_that_sleeps_for_ever_breaks_a_contract() {
+fn unscheduled_scrubber_fails_an_assertion() {
     Scrubber::new(Span(1), 1 << 16).holds_together(&Full::default());
 }

@@ -1,4 +1,4 @@
-//! What is true of the writer between any two steps, and which files it knows of.
+//! The writer's invariants, and the queries that check it from outside.
 
 use synod_port::files::FileName;
 
@@ -9,7 +9,7 @@ use crate::log::segment::{log_name, tmp_name};
 use crate::probe::Probe;
 
 impl Writer {
-    /// Holds the lemmas.
+    /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
         let waits = self.rescue.is_some() || self.active.is_none() || !self.queue.is_empty();
         let acts = self.flight.is_some() || self.making.is_some();
@@ -17,7 +17,7 @@ impl Writer {
             probe,
             WhatIsToBeWrittenIsSeenTo,
             !waits || acts || self.is_paused || self.backoff.until().is_some(),
-            "{} records wait, and nothing is written, prepared or waited for",
+            "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
         );
         let last = self.extents.last().map(|extent| extent.base.segment);
@@ -25,12 +25,13 @@ impl Writer {
             probe,
             TheSpareComesNext,
             self.spare.is_none_or(|spare| Some(spare.segment) > last),
-            "the log is in segment {}, and an older one is to come next",
+            "the spare segment is not newer than the active segment {}",
             OrNothing(last)
         );
     }
 
-    /// The files that it has, or may have: what is being prepared has one of two names.
+    /// Returns the segment files that exist or may exist. A segment that is being prepared is
+    /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
         let used = self.extents.iter().map(|extent| extent.base.segment);
         let made = self.making.iter().map(|making| making.number);
@@ -44,8 +45,8 @@ impl Writer {
         used.chain(made).map(log_name).chain(next)
     }
 
-    /// The first group of the last segment that has a synced one: from then on the segment is missed when it
-    /// is gone.
+    /// Returns the first group of the last segment that has a synced group. The promise must record
+    /// at least this group, so that recovery detects the loss of the segment.
     pub(crate) fn last_begun(&self) -> Option<u64> {
         let mut first = self.extents.iter().map(|extent| extent.base.group);
         first.rfind(|group| *group <= self.synced)
@@ -60,7 +61,7 @@ mod tests {
     use crate::log::disk::{Disk, Ops};
     use crate::probe::Full;
 
-    /// Breaks something of a writer in good order, and looks.
+    /// Checks the invariants of a new writer before and after `act` modifies it.
     fn broken(act: impl FnOnce(&mut Writer)) {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
@@ -72,13 +73,13 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract WhatIsToBeWrittenIsSeenTo")]
-    fn a_log_that_nobody_goes_on_with_breaks_a_contract() {
+    fn stalled_writer_fails_an_assertion() {
         broken(|writer| writer.making = None);
     }
 
     #[test]
     #[should_panic(expected = "contract TheSpareComesNext")]
-    fn a_spare_that_a_later_segment_cuts_breaks_a_contract() {
+    fn spare_older_than_the_active_segment_fails_an_assertion() {
         broken(|writer| {
             writer.enter(5);
             writer.spare = Some(Place {

@@ -1,5 +1,5 @@
-//! Makes segments: the one that is ready when the present one is full, and after a failure the one that
-//! carries on what was under way.
+//! Prepares segments: the spare that takes over when the active segment is full, and the
+//! replacement that a boot or an I/O error needs.
 
 use synod_port::files::{Bytes, DiskOp, FileName};
 
@@ -13,13 +13,16 @@ use crate::log::sector;
 use crate::log::segment::{Header, NO_CUT, log_name, preparation, tmp_name};
 use crate::probe::Probe;
 
-/// Where more segments than these, 8 MiB by default, were begun early, a snapshot is due with each: the log of a
-/// quiet cluster goes behind no other, however often its nodes start. The second one clears them away.
+/// When boots and I/O errors have started more segments than this (8 MiB by default), each further
+/// one makes a snapshot due. An idle cluster takes no other snapshots, so restarts would otherwise
+/// fill its disk. The second snapshot removes the segments.
 const EARLY_MAX: usize = 8;
 
-/// The most segments that stay after a rename that failed and may have taken place.
+/// The maximum number of segments that are kept after a rename that reported an error but may have
+/// taken effect.
 const ATTEMPTS_MAX: usize = 8;
 
+/// A segment that is being prepared.
 #[derive(Clone, Debug)]
 pub(super) struct Making {
     pub(super) number: u64,
@@ -27,19 +30,21 @@ pub(super) struct Making {
     pub(super) script: Script,
 }
 
-/// What must be in a new segment before anything else is written.
+/// The cut and the first group that a new segment must hold before the log can continue, after a
+/// boot or a failed write or fsync.
 #[derive(Clone, Debug)]
 pub(super) struct Rescue {
     pub(super) cut: u64,
     pub(super) payload: Bytes,
-    /// The last record in it, if it is of this boot.
+    /// The last record in `payload`, or `None` at boot.
     pub(super) last: Option<Lsn>,
-    /// Segments of failed attempts that hold the payload and may have their names.
+    /// Segments of failed attempts that hold the payload and may already have their `log-` name.
     ///
-    /// A directory sync for another file can make such a name durable, and with it the votes. A replica never
-    /// deletes the only durable copy of a vote, so these stay until an attempt succeeds.
+    /// A directory fsync for another file can make such a name durable, and with it the accepts in
+    /// the payload. A replica never deletes the only durable copy of an accept, so these files stay
+    /// until an attempt succeeds.
     pub(super) attempts: Vec<FileName>,
-    /// One of `attempts` certainly has its name, so later ones need not stay.
+    /// Whether one of `attempts` is known to be renamed, so that later ones need not be kept.
     is_named: bool,
 }
 
@@ -56,9 +61,10 @@ impl Rescue {
 }
 
 impl Writer {
-    /// The present file cannot be trusted: carries the group under way into a new one.
+    /// Handles a failed write or fsync: abandons the active segment, and starts to copy the group
+    /// in flight to a new one.
     pub(super) fn fail<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
-        let flight = self.flight.take().expect("only a group under way can fail");
+        let flight = self.flight.take().expect("a group is in flight");
         let mut payload = sector::payload_of(&flight.data);
         if let Some((_, rest)) = &flight.rest {
             payload.extend(sector::payload_of(rest));
@@ -73,7 +79,8 @@ impl Writer {
         self.make(disk, probe);
     }
 
-    /// Keeps the segment whose preparation failed at this step, if it may be the only named copy of the payload.
+    /// Keeps the segment whose preparation failed at `step`, if it may be the only copy of the
+    /// payload under a `log-` name.
     pub(super) fn keep_named(&mut self, step: usize, disk: &mut Disk<'_>) {
         let (Some(rescue), Some(making)) = (&mut self.rescue, &self.making) else {
             return;
@@ -92,7 +99,7 @@ impl Writer {
         self.making = None;
     }
 
-    /// Gives up the segment that is being prepared.
+    /// Abandons the segment that is being prepared, and removes its file.
     pub(super) fn abandon(&mut self, disk: &mut Disk<'_>) {
         self.backoff.interrupt();
         if let Some(making) = self.making.take() {
@@ -112,7 +119,7 @@ impl Writer {
             probe,
             OneSegmentIsMadeAtATime,
             self.making.is_none(),
-            "segment {} is made while another is",
+            "segment {} was started while another segment was being prepared",
             self.number
         );
         if self.is_paused {
@@ -128,9 +135,10 @@ impl Writer {
                 (rescue.cut, &rescue.payload)
             });
         let next = self.queue.front().map_or(0, record::encoded_len);
-        // Something must fit in it, whatever comes.
+        // The rescued payload or the next record must fit, even in a small segment.
         let needed = self.grid.first() + sector::sectors(payload.len().max(next)).max(1);
-        // A rescue voids the segments behind the last synced group, so it continues from that group's.
+        // A rescue voids all groups after the last synced one, so it continues from that group's
+        // segment.
         let previous = match self.rescue {
             Some(_) => self.synced_end().segment,
             None => self.extents.last().map_or(0, |last| last.base.segment),
@@ -179,7 +187,7 @@ impl Writer {
             probe,
             EachFileCutsAtTheWatermark,
             cut == Some(self.synced),
-            "cuts at group {}, and {} is synced",
+            "the new segment cuts at group {}, but the last synced group is {}",
             OrNothing(cut),
             self.synced
         );
@@ -218,7 +226,7 @@ pub(super) mod tests {
     use crate::log::writer::Start;
     use crate::probe::Full;
 
-    /// What a writer starts from whose first file cuts where it must not.
+    /// Returns an initial state whose cut is not at the watermark.
     pub(in super::super) fn start() -> Start {
         Start {
             identity: Identity::SOME,
@@ -236,7 +244,7 @@ pub(super) mod tests {
 
     #[test]
     #[should_panic(expected = "contract EachFileCutsAtTheWatermark")]
-    fn a_file_that_cuts_elsewhere_breaks_a_contract() {
+    fn cut_away_from_the_watermark_fails_an_assertion() {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         Writer::open(start(), &mut disk, &mut probe).on_made(&mut disk, &mut probe);
@@ -244,7 +252,7 @@ pub(super) mod tests {
 
     #[test]
     #[should_panic(expected = "contract OneSegmentIsMadeAtATime")]
-    fn a_segment_that_is_made_beside_another_breaks_a_contract() {
+    fn preparing_two_segments_at_once_fails_an_assertion() {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         Writer::open(start(), &mut disk, &mut probe).make(&mut disk, &mut probe);

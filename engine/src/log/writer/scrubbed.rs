@@ -1,4 +1,4 @@
-//! What scrubbing reads of the log, and what becomes of a segment that is damaged.
+//! The writer's part in scrubbing: it lists the segments to verify, and stops using corrupt ones.
 
 use synod_port::files::FileName;
 
@@ -11,7 +11,7 @@ use crate::log::segment::log_name;
 use crate::probe::Probe;
 
 impl Writer {
-    /// The segments of which it is known what is in them, and the one that was prepared.
+    /// Returns the segments to scrub: those whose groups are known, and the spare.
     pub(crate) fn cold(&self) -> impl Iterator<Item = Cold> {
         let next = self.extents.iter().skip(1).map(|next| next.base.group);
         let ends = next.chain([self.synced + 1]);
@@ -25,7 +25,7 @@ impl Writer {
         })
     }
 
-    /// Gives up a segment that was prepared, if it is this one.
+    /// Replaces the spare segment if it is the file `damaged`. Returns whether it was.
     pub(crate) fn drop_spare<P: Probe>(
         &mut self,
         damaged: FileName,
@@ -40,8 +40,8 @@ impl Writer {
         spare.is_some()
     }
 
-    /// A segment is damaged: the log goes on in another one, as soon as there is one. Says whether this
-    /// one is still there.
+    /// Switches to a new segment, as soon as one is ready, if `damaged` is the active one. Returns
+    /// whether `damaged` is part of the log.
     pub(crate) fn leave<P: Probe>(
         &mut self,
         damaged: FileName,
@@ -57,17 +57,17 @@ impl Writer {
         self.extents.iter().any(is_it)
     }
 
-    /// Whoever knows all slots below this one has no use for the file.
+    /// Returns the slot that a snapshot must reach to make the segment `file` unnecessary.
     pub(crate) fn end_of(&self, file: FileName) -> Slot {
         let is_it = |extent: &Extent| log_name(extent.base.segment) == file;
         let last = self.extents.iter().position(is_it);
-        // The log has to stay from the first one on that says more.
+        // Replay starts at the first segment that is still needed, so earlier segments count too.
         let until = last.map_or(&[][..], |last| &self.extents[..=last]);
         let ends = until.iter().map(|extent| extent.end);
         ends.max().unwrap_or(Slot(0))
     }
 
-    /// Whether this is the last segment that was used.
+    /// Whether `file` is the last segment that has been used.
     pub(crate) fn ends_in(&self, file: FileName) -> bool {
         let last = self.extents.last();
         last.is_some_and(|extent| log_name(extent.base.segment) == file)

@@ -1,4 +1,5 @@
-//! The writer's part in space management: how much the log takes, and how it gives way on a full disk.
+//! The writer's part in space management: it measures the log, and shrinks or pauses it when the
+//! disk is full.
 
 use super::{Place, Writer};
 use crate::config::SECTOR;
@@ -8,7 +9,7 @@ use crate::log::disk::Disk;
 use crate::log::sector::PAYLOAD;
 use crate::probe::Probe;
 
-/// The size of the segments to be made. On some hosts a segment takes all its space at once.
+/// The size policy for new segments. On some hosts a segment takes all its space at once.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SegmentSize {
     /// Disk space is low: 8 KiB or four blocks, unless a record needs more.
@@ -20,14 +21,15 @@ pub(super) enum SegmentSize {
 /// The size of the log from some segment on, in bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Usage {
-    /// An upper bound of the space that its headers and groups take.
+    /// An upper bound on the space that the headers and groups take.
     pub on_disk: u64,
-    /// The same for segments that a snapshot cannot free yet, and only the records of the others.
+    /// The log's share of the reserve. Segments that a snapshot cannot free yet count as in
+    /// `on_disk`; of the others, only the records count.
     pub to_reserve: u64,
 }
 
 impl Writer {
-    /// The space that the groups of this boot have taken.
+    /// Returns the disk space that the groups of this boot have taken, in bytes.
     pub(crate) const fn logged_bytes(&self) -> u64 {
         self.logged_bytes
     }
@@ -36,12 +38,13 @@ impl Writer {
         u64::from(self.grid.first()) * SECTOR as u64
     }
 
-    /// The space that all segments but the last take on a host that preallocates them.
+    /// Returns the bytes that all segments but the last take on a host that preallocates them.
     pub(crate) fn closed_segment_bytes(&self) -> u64 {
         (self.extents.len().saturating_sub(1) * SECTOR) as u64 * u64::from(self.sectors)
     }
 
-    /// The size of the log from `base` on, for a replica that has applied the slots below `applied_below`.
+    /// Returns the size of the log from `base` on, for a replica that has applied the slots below
+    /// `applied_below`.
     pub(crate) fn usage(&self, base: Base, applied_below: Slot) -> Usage {
         let block_bytes = self.block_bytes();
         let ends = self.extents.iter().skip(1).map(|next| next.base.group);
@@ -59,12 +62,13 @@ impl Writer {
         usage
     }
 
-    /// Whether a snapshot of the slots below `applied_below` would make the first segment unnecessary.
+    /// Whether a snapshot of the slots below `applied_below` would make the first segment
+    /// unnecessary.
     pub(crate) fn frees_a_segment(&self, applied_below: Slot) -> bool {
         matches!(self.extents[..], [first, _, ..] if first.end <= applied_below)
     }
 
-    /// Continues in a new segment, unless the present one is small and empty.
+    /// Switches to a new segment, unless the active one is small and empty.
     pub(crate) fn rotate<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         if let Some(active) = self.active
             && (active.sector > self.grid.first() || active.end > self.small_sectors())
@@ -92,7 +96,7 @@ impl Writer {
         self.segment_size = SegmentSize::UpTo(self.small_sectors());
     }
 
-    /// The size of the next segment, in sectors.
+    /// Returns the size of the next segment in sectors, and doubles a growing limit.
     pub(super) fn next_sectors(&mut self) -> u32 {
         self.sectors.min(match &mut self.segment_size {
             SegmentSize::Small => self.small_sectors(),
@@ -100,7 +104,7 @@ impl Writer {
         })
     }
 
-    /// Whether it is time to prepare the next segment ahead of need.
+    /// Whether to prepare a spare segment: the active one is half full, and space is not low.
     pub(super) fn wants_spare(&self, active: Place) -> bool {
         let has_room = matches!(self.segment_size, SegmentSize::UpTo(_));
         has_room && active.sector > active.end.min(self.sectors) / 2

@@ -1,4 +1,4 @@
-//! Snapshots on files, and a log that is cut behind them.
+//! Tests of snapshots and log compaction.
 
 use super::*;
 use crate::snapshot::Snapshot;
@@ -6,7 +6,7 @@ use crate::time::Span;
 use synod_port::files::DiskError;
 
 #[test]
-fn files_do_not_grow_with_history() {
+fn disk_usage_stays_bounded() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.block_bytes) = (40, SECTOR as u32);
     let mut host = Host::new(config, Full::new(None));
@@ -27,7 +27,7 @@ fn files_do_not_grow_with_history() {
         let held = held.map_or(0, |(_, bytes)| bytes.len());
         (most, reserve) = (most.max(bytes - held), reserve.max(held));
     }
-    // Two snapshots and what was written since the older one, of 400 KB in all.
+    // Of the 400 KB written, only two snapshots and the log since the older one remain.
     assert!((20_000..100_000).contains(&most), "{most} bytes");
     assert!((1..most).contains(&reserve), "{reserve} bytes");
     host.cut_power(Full::new(None));
@@ -39,7 +39,7 @@ fn files_do_not_grow_with_history() {
 }
 
 #[test]
-fn a_snapshot_is_taken_after_so_many_bytes_and_when_one_is_wanted() {
+fn snapshot_is_taken_at_the_byte_threshold_and_on_request() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.snapshot_bytes) = (0, 1_000);
     let mut host = Host::new(config, Full::new(None));
@@ -68,11 +68,11 @@ fn a_snapshot_is_taken_after_so_many_bytes_and_when_one_is_wanted() {
     host.step(Input::Snapshot);
     assert_eq!(snapshots(&mut host), 2);
     host.step(Input::Snapshot);
-    assert!(host.under_way.is_empty(), "nothing has happened since");
+    assert!(host.under_way.is_empty(), "nothing new was applied");
 }
 
 #[test]
-fn bytes_that_were_applied_before_a_restart_count_for_the_next_snapshot() {
+fn bytes_applied_before_a_restart_count_towards_the_next_snapshot() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.snapshot_bytes) = (0, 1_000);
     let mut host = Host::new(config, Full::new(None));
@@ -98,7 +98,7 @@ fn bytes_that_were_applied_before_a_restart_count_for_the_next_snapshot() {
 
 #[test]
 #[should_panic(expected = "contract ASnapshotSaysItAll")]
-fn a_snapshot_that_leaves_something_out_breaks_a_contract() {
+fn incomplete_snapshot_fails_an_assertion() {
     let mut host = Host::new(config(0, 1), Full::new(Some(Bug::SnapshotOmitsSessions)));
     let session = host.register();
     host.apply(session, 0, Operation::Get { key: b"x" });
@@ -106,7 +106,7 @@ fn a_snapshot_that_leaves_something_out_breaks_a_contract() {
 }
 
 #[test]
-fn starts_of_an_idle_cluster_leave_no_files() {
+fn restarts_of_an_idle_node_leak_no_files() {
     let mut host = Host::new(config(0, 1), Full::new(None));
     let session = host.register();
     for at in 0..3 {
@@ -123,14 +123,14 @@ fn starts_of_an_idle_cluster_leave_no_files() {
 }
 
 #[test]
-fn a_file_whose_removal_fails_goes_in_the_end() {
+fn failed_removal_is_retried() {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.block_bytes) = (40, SECTOR as u32);
     config.scrub_interval = Span(0);
     let mut host = Host::new(config, Full::new(None));
     let session = host.register();
     let mut at = 0;
-    // The first removal behind a snapshot.
+    // Run until a snapshot causes the first removal.
     let (op, file) = loop {
         host.apply(session, at, Operation::Get { key: b"x" });
         at += 1;
@@ -150,12 +150,12 @@ fn a_file_whose_removal_fails_goes_in_the_end() {
     let soon = host.now.mono + Span::from_millis(500);
     while is_there(&host) {
         host.turn();
-        assert!(host.now.mono < soon, "{file} is still there");
+        assert!(host.now.mono < soon, "{file} still exists");
     }
 }
 
 #[test]
-fn a_transfer_goes_on_after_a_restart() {
+fn snapshot_transfer_resumes_after_a_restart() {
     let mut host = Host::new(config(0, 3), Full::new(None));
     host.boot();
     let hear = |host: &mut Host<Full>, message| {
@@ -185,7 +185,7 @@ fn a_transfer_goes_on_after_a_restart() {
     host.cut_power(Full::new(None));
     host.boot();
     (0..10).for_each(|_| host.turn());
-    // Somebody knows more than this node does, which asks him for the rest.
+    // A peer reports a higher commit index, so the node asks that peer for the rest.
     let ballot = Ballot {
         round: 1,
         node: NodeId(0),

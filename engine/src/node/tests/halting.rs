@@ -1,4 +1,4 @@
-//! Halts that no restart forgets.
+//! Tests of halts that persist across restarts.
 
 use synod_port::files::DiskError;
 
@@ -6,7 +6,7 @@ use super::*;
 use crate::io::Halt;
 use crate::log::disk::Ended;
 
-/// Steps the node with what it asks of the disk, until it halts or has nothing to do.
+/// Steps the node, with `run` as its disk, until it halts or has nothing to do.
 fn halts(
     host: &mut Host<BugsOnly>,
     mut run: impl FnMut(&mut FakeDisk, &DiskOp) -> Ended,
@@ -35,7 +35,7 @@ fn halts(
     None
 }
 
-/// A node that hears of two values for slot 0.
+/// Returns a node that has been sent two different chosen values for slot 0.
 fn contradicted<P: Probe + Clone>(probe: P) -> Host<P> {
     let mut host = Host::new(config(1, 3), probe);
     host.boot();
@@ -53,8 +53,8 @@ fn contradicted<P: Probe + Clone>(probe: P) -> Host<P> {
 const TWO_VALUES: Option<Halt> = Some(Halt::TwoValuesChosen(Slot(0)));
 
 #[test]
-fn another_value_for_a_slot_that_was_applied_halts_the_node() {
-    // What ships has no contracts.
+fn conflicting_chosen_value_halts_every_later_boot() {
+    // Assertions are off, as in production.
     let mut host = contradicted(BugsOnly::default());
     for boot in 1..4 {
         assert_eq!(halts(&mut host, FakeDisk::run), TWO_VALUES, "boot {boot}");
@@ -64,12 +64,12 @@ fn another_value_for_a_slot_that_was_applied_halts_the_node() {
 
 #[test]
 #[should_panic(expected = "contract ChosenQuorumsMatchValue")]
-fn another_value_for_a_slot_that_was_applied_breaks_a_contract() {
+fn conflicting_chosen_value_fails_an_assertion() {
     contradicted(Full::new(None));
 }
 
 #[test]
-fn a_disk_that_fails_or_hangs_holds_no_halt_up() {
+fn failing_or_hung_disk_does_not_prevent_the_halt() {
     let mut host = contradicted(BugsOnly::default());
     assert_eq!(halts(&mut host, |_, _| Err(DiskError::Io)), TWO_VALUES);
     let mut host = contradicted(BugsOnly::default());

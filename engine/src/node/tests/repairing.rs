@@ -1,16 +1,17 @@
-//! What a host can ask about a repair.
+//! Tests of the repair status that a host can query.
 
 use super::*;
 use crate::io::Halt;
 
 #[test]
-fn a_node_that_repairs_itself_says_why() {
+fn node_reports_the_corruption_until_the_repair_ends() {
     let mut host = Host::new(config(1, 3), Full::new(None));
     host.boot();
     assert_eq!(host.node.repairs(), None);
     let mut files = host.disk.image().into_iter().map(|(name, _)| name);
     let log = files.find(|name| name.as_str().starts_with("log-"));
-    host.disk.rot(log.expect("each boot makes a segment"), 100);
+    host.disk
+        .rot(log.expect("each boot creates a segment"), 100);
     host.cut_power(Full::new(None));
     host.boot();
     let header = Halt::LogDamaged {
@@ -32,5 +33,5 @@ fn a_node_that_repairs_itself_says_why() {
     for _ in 0..100 {
         host.turn();
     }
-    assert_eq!(host.node.repairs(), None, "nothing rests on what is lost");
+    assert_eq!(host.node.repairs(), None, "the repair has ended");
 }

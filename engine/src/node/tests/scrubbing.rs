@@ -1,11 +1,11 @@
-//! What goes bad while a node runs is replaced before it is needed.
+//! Tests that a running node replaces corrupt files before a boot needs them.
 
 use super::*;
 use crate::log::store::Store;
 use crate::time::Span;
 use synod_port::files::FileName;
 
-/// A cluster of one, which nobody else can repair.
+/// Returns a cluster of one, which has no peer to repair it.
 fn host() -> Host<Full> {
     let mut config = config(0, 1);
     (config.snapshot_slots, config.block_bytes) = (40, SECTOR as u32);
@@ -14,7 +14,7 @@ fn host() -> Host<Full> {
 }
 
 #[test]
-fn a_file_that_goes_bad_is_replaced_while_the_node_runs() {
+fn corrupt_file_is_replaced_while_the_node_runs() {
     let mut host = host();
     let mut written = 0;
     for round in 0..16 {
@@ -30,19 +30,19 @@ fn a_file_that_goes_bad_is_replaced_while_the_node_runs() {
         let prefix = ["log-", "snap-", "promise-a", "promise-b"][round % 4];
         let files = host.disk.image().into_iter().map(|(name, _)| name);
         let mut files = files.filter(|name| name.as_str().starts_with(prefix));
-        // The oldest, and the newest, which may be in use, or a spare.
+        // Corrupt the oldest file first, and later the newest, which may be active or a spare.
         let bad = if round < 8 {
             files.next()
         } else {
             files.next_back()
         };
-        let bad = bad.expect("there are some of each kind");
+        let bad = bad.expect("a file of each kind exists");
         let read = |host: &Host<Full>| {
             let files = host.disk.image();
             let file = files.into_iter().find(|(name, _)| *name == bad);
             file.map(|(_, bytes)| bytes)
         };
-        // Its header, or its end, where a segment may have nothing yet.
+        // Corrupt the header first, and later the end, which may be unused in a segment.
         let at = if round < 12 {
             100
         } else {
@@ -51,7 +51,7 @@ fn a_file_that_goes_bad_is_replaced_while_the_node_runs() {
         host.disk.rot(bad, at);
         host.disk.rot(bad, at + 1);
         let byte = |host: &Host<Full>| read(host).map(|bytes| bytes[at]);
-        // It goes, or is written anew.
+        // Wait until the file is removed or rewritten.
         let rotten = byte(&host);
         for _ in 0..3_000 {
             if byte(&host) != rotten {
@@ -71,7 +71,7 @@ fn a_file_that_goes_bad_is_replaced_while_the_node_runs() {
     }
 }
 
-/// Damages a log with something in it. The next snapshot does without it.
+/// Applies `damage` to a non-empty segment, and checks that the next snapshot preserves its data.
 fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
     let mut host = host();
     let session = host.register();
@@ -85,7 +85,7 @@ fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
         let mut files = files.filter(|name| name.as_str().starts_with(prefix));
         files.next()
     };
-    let log = is_of(&host, "log-").expect("there is a log");
+    let log = is_of(&host, "log-").expect("a segment exists");
     damage(&mut host.disk, log);
     for _ in 0..3_000 {
         if is_of(&host, "snap-").is_some() {
@@ -94,7 +94,7 @@ fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
         host.turn();
     }
     assert!(is_of(&host, "snap-").is_some());
-    // It has its name, and its directory is synced next.
+    // The snapshot has been renamed. Complete the directory fsync.
     host.turn();
     host.cut_power(Full::new(None));
     let session = host.register();
@@ -103,21 +103,21 @@ fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
 }
 
 #[test]
-fn the_first_snapshot_after_damage_does_without_what_is_damaged() {
+fn snapshot_replaces_a_corrupt_segment() {
     without_its_log(|disk, log| disk.rot(log, SECTOR + 100));
 }
 
 #[test]
-fn a_log_that_vanishes_while_the_node_runs_is_made_up_for() {
+fn snapshot_replaces_a_missing_segment() {
     without_its_log(|disk, log| {
         for op in [DiskOp::Remove(log), DiskOp::SyncDir] {
-            disk.run(&op).expect("it was there");
+            disk.run(&op).expect("the segment exists");
         }
     });
 }
 
 #[test]
-fn a_start_that_finds_a_snapshot_damaged_takes_another() {
+fn boot_replaces_a_corrupt_snapshot() {
     let mut host = host();
     let session = host.register();
     for at in 0..90 {
@@ -135,12 +135,12 @@ fn a_start_that_finds_a_snapshot_damaged_takes_another() {
     (0..100).for_each(|_| host.turn());
     let after = snapshots(&host);
     assert_eq!((before.len(), after.len(), after[0]), (2, 2, before[0]));
-    assert!(after[1] > before[1], "the next one is not due for long");
+    assert!(after[1] > before[1], "a snapshot is taken before it is due");
 }
 
 #[test]
 #[should_panic(expected = "contract DamageIsMadeUpFor")]
-fn a_damaged_snapshot_that_no_other_follows_breaks_a_contract() {
+fn corrupt_snapshot_without_a_replacement_fails_an_assertion() {
     let mut host = host();
     let session = host.register();
     for at in 0..60 {
@@ -148,15 +148,15 @@ fn a_damaged_snapshot_that_no_other_follows_breaks_a_contract() {
     }
     let files = host.disk.image().into_iter().map(|(name, _)| name);
     let mut files = files.filter(|name| name.as_str().starts_with("snap-"));
-    host.disk.rot(files.next().expect("one was due"), 100);
+    host.disk.rot(files.next().expect("a snapshot exists"), 100);
     for _ in 0..3_000 {
         if host.node.store.as_ref().is_some_and(Store::needs_snapshot) {
             break;
         }
         host.turn();
     }
-    // It takes the one that is on its way for durable.
-    let replica = host.node.replica.as_mut().expect("it has booted");
+    // Falsely tell the replica that the replacement is durable.
+    let replica = host.node.replica.as_mut().expect("the node has booted");
     for below in (0..200).map(Slot) {
         replica.on_saved(host.now.mono, below, &mut Effects::default());
     }
