@@ -2,7 +2,6 @@
 
 use synod_port::files::FileName;
 
-use crate::bugs::Bug;
 use crate::codec::frame::{self, Class, Header};
 use crate::codec::{message, request};
 use crate::command::Value;
@@ -258,11 +257,7 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             self.drops.malformed += 1;
             return;
         };
-        let unverified = frame.sound || frame.kind == message::CATCH_UP_REPLY;
-        if !replica
-            .probe_mut()
-            .flip(Bug::FrameChecksumUnverified, frame.sound, unverified)
-        {
+        if !injected::frame_checksum_unverified(frame.sound, frame.kind, replica.probe_mut()) {
             self.drops.malformed += 1;
             return;
         }
@@ -558,5 +553,6 @@ fn fits(message: &Message) -> bool {
 }
 
 mod halting;
+mod injected;
 #[cfg(test)]
 mod tests;

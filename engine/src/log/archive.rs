@@ -280,35 +280,24 @@ impl Archive {
             Progress::Failed(_) => {
                 self.abandon(disk, probe);
                 self.backoff.wait(now.mono);
-                if probe.flip(Bug::FailedSnapshotDropped, false, true) {
-                    self.work = None;
-                }
+                injected::failed_snapshot_dropped(self, probe);
                 return None;
             }
             Progress::Done if work.go_on(&self.identity, disk) => {
-                let written = work.is_written();
-                let early = probe.flip(Bug::TruncateBeforeSnapshotDurable, false, written);
-                let Filed { base, snapshot, .. } = &work.filed;
-                let oldest = self.kept.first().map_or(*base, |kept| kept.base);
-                return early.then(|| Archived {
-                    below: snapshot.below,
-                    base: oldest.max(*base),
-                });
+                return injected::truncate_before_snapshot_durable(work, &self.kept, probe);
             }
             Progress::Done => {}
         }
         self.backoff.reset();
         let filed = self.work.take()?.filed;
-        let (below, base) = (filed.snapshot.below, filed.base);
+        let below = filed.snapshot.below;
         self.kept.push(Kept::from(&filed));
         let older = self.kept.len().saturating_sub(KEPT);
         for kept in self.kept.drain(..older) {
             disk.remove(file(kept.number));
         }
-        let needed = needed_from(self.kept.iter().map(|kept| kept.base));
-        let more = self.kept.len() >= KEPT && base > needed;
-        let behind_newest = probe.flip(Bug::LogCutBehindNewest, false, more);
-        let base = if behind_newest { base } else { needed };
+        let base = needed_from(self.kept.iter().map(|kept| kept.base));
+        let base = injected::log_cut_behind_newest(base, &self.kept, probe);
         Some(Archived { below, base })
     }
 
@@ -432,6 +421,8 @@ impl Archive {
         }
     }
 }
+
+mod injected;
 
 #[cfg(test)]
 mod tests {

@@ -23,6 +23,9 @@ use crate::time::{Mono, Now};
 
 const PREFIXES: [&str; 2] = ["promise-a-", "promise-b-"];
 
+/// The copies, in the order in which they are written.
+const COPIES: &[Which] = &[Which::A, Which::B];
+
 /// Identifies one of the two copies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Which {
@@ -265,12 +268,7 @@ impl Keeper {
     ) -> Option<Kept> {
         match &mut self.work {
             Work::Raising(script) => match script.on_disk(op, ended, disk)? {
-                Progress::Step(0) => {
-                    return probe
-                        .flip(Bug::PromiseBeforeFsync, false, true)
-                        .then_some(Kept(self.copy.promised));
-                }
-                Progress::Step(_) => (),
+                Progress::Step(step) => return injected::promise_before_fsync(self, step, probe),
                 Progress::Done => return self.settle(disk, probe),
                 Progress::Failed(_) => self.renew(disk, probe),
             },
@@ -395,8 +393,8 @@ impl Keeper {
         );
         self.load();
         let mut ops = Vec::with_capacity(4);
-        for which in copies(probe) {
-            if !probe.flip(Bug::PromiseRaisesOneCopy, true, *which == Which::A) {
+        for which in injected::redundant_copies_one_write(COPIES, probe) {
+            if injected::promise_raises_one_copy(*which, probe) {
                 continue;
             }
             ops.push(self.write(*which));
@@ -413,7 +411,7 @@ impl Keeper {
         self.copy.writes = 0;
         self.load();
         let mut ops: Vec<_> = self.litter.iter().copied().map(DiskOp::Remove).collect();
-        for which in copies(probe) {
+        for which in injected::redundant_copies_one_write(COPIES, probe) {
             let file = self.pair[*which as usize];
             ops.extend([DiskOp::Create(file), self.write(*which), DiskOp::Sync(file)]);
         }
@@ -455,14 +453,7 @@ impl Keeper {
     }
 }
 
-/// The copies, in the order in which they are written.
-fn copies<P: Probe>(probe: &mut P) -> &'static [Which] {
-    if probe.flip(Bug::RedundantCopiesOneWrite, true, false) {
-        &[Which::A, Which::B]
-    } else {
-        &[Which::A]
-    }
-}
+mod injected;
 
 #[cfg(test)]
 mod tests {

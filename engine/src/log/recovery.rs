@@ -219,8 +219,7 @@ impl Recovery {
         let (_, job) = self.running.swap_remove(at);
         let went = match ended {
             Ok(ok) => {
-                let none = self.failed.is_empty();
-                if probe.flip(Bug::GoodReadCancelsRetry, none, true) {
+                if probe.flip(Bug::GoodReadCancelsRetry, self.failed.is_empty(), true) {
                     self.backoff.reset();
                 }
                 self.take(job.what, ok, disk)
@@ -461,4 +460,5 @@ const fn bytes_of(sectors: u32) -> u32 {
     sectors * SECTOR as u32
 }
 
+mod injected;
 mod verdict;

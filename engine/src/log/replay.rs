@@ -13,14 +13,13 @@ use std::ops::Range;
 
 use synod_port::files::Bytes;
 
-use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::io::{Halt, Unsupported};
 use crate::log::archive::Base;
 use crate::log::identity::Identity;
-use crate::log::sector::{self, Head, Sector, is_zero};
+use crate::log::sector::{Head, Sector, is_zero};
 use crate::log::segment::{Header, NO_CUT};
 use crate::probe::Probe;
 use crate::record::Record;
@@ -159,21 +158,13 @@ pub(crate) fn replay<P: Probe>(
         torn: false,
         missing: (base.segment, 0),
     };
-    for (at, segment) in segments.iter().enumerate() {
-        if walk.segment(segment, at + 1 == segments.len(), probe)? == Way::Stop {
-            break;
-        }
-    }
-    if walk.next <= walk.watermark {
-        let (segment, sector) = walk.missing;
-        walk.gap(segment, sector, probe)?;
+    if let Err(corruption) = walk.run(&segments, probe)
+        && !injected::corruption_ends_log(&mut walk, corruption, probe)
+    {
+        return Err(corruption.into_halt());
     }
     let synced = walk.watermark;
-    let cut = if probe.flip(Bug::TornTailNotTruncated, true, !walk.torn) {
-        synced
-    } else {
-        NO_CUT
-    };
+    let cut = injected::torn_tail_not_truncated(synced, walk.torn, probe);
     Ok(Replayed {
         records: walk.records,
         synced,
@@ -225,6 +216,11 @@ impl Segment<'_> {
         } else {
             Cow::Owned(sectors.map(piece).collect::<Vec<_>>().concat())
         }
+    }
+
+    /// Rounds `at` up to the next sector at which a group may start.
+    fn align(&self, at: usize) -> usize {
+        self.header.grid.from(index(at)) as usize
     }
 
     /// Returns the index after the last sector that is not all zeros.
@@ -292,60 +288,51 @@ fn sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sec
     let used = bytes.len().saturating_sub(unused.count() * SECTOR);
     let mut sectors: Vec<_> = (1..)
         .zip(bytes[..used].chunks_exact(SECTOR).skip(1))
-        .map(|(index, bytes)| match Sector::read(number, index, bytes) {
-            Sector::Bad if probe.flip(Bug::CorruptEntryForwarded, false, true) => {
-                Sector::unverified(bytes)
-            }
-            sector => sector,
-        })
+        .map(|(index, bytes)| Sector::read(number, index, bytes))
         .collect();
-    bring_home(number, bytes, &mut sectors, probe);
+    injected::corrupt_entry_forwarded(bytes, &mut sectors, probe);
+    injected::checksum_excludes_position(number, bytes, &mut sectors, probe);
     sectors
 }
 
-/// Puts sectors back that the disk wrote to another place, and misses nothing there, which only a
-/// mutant does.
-fn bring_home<'a, P: Probe>(
+/// The first point at which replay found the log corrupt.
+#[derive(Clone, Copy, Debug)]
+struct Corruption {
+    kind: CorruptionKind,
     segment: u64,
-    bytes: &'a [u8],
-    sectors: &mut [Sector<'a>],
-    probe: &mut P,
-) {
-    for at in 0..sectors.len() {
-        if sectors[at] != Sector::Bad {
-            continue;
-        }
-        let bytes = &bytes[(at + 1) * SECTOR..][..SECTOR];
-        let home = || home_of(segment, bytes, sectors);
-        let any = || home().is_some();
-        if probe.flip_with(Bug::ChecksumExcludesPosition, false, any)
-            && let Some((home, sector)) = home()
-        {
-            sectors[home] = sector;
-            sectors[at] = Sector::Zero;
+    sector: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum CorruptionKind {
+    /// A sector is neither valid nor all zeros.
+    InvalidSector,
+    /// A group that must exist is missing or incomplete.
+    MissingGroup,
+    /// A complete group does not decode, or is a second group above the watermark.
+    InvalidGroup,
+}
+
+impl CorruptionKind {
+    const fn at(self, segment: u64, sector: u32) -> Corruption {
+        Corruption {
+            kind: self,
+            segment,
+            sector,
         }
     }
 }
 
-/// The place that a sector's checksum belongs to, if nothing is there.
-fn home_of<'a>(
-    segment: u64,
-    bytes: &'a [u8],
-    sectors: &[Sector<'_>],
-) -> Option<(usize, Sector<'a>)> {
-    let mut unused = (0..sectors.len()).filter(|at| sectors[*at] == Sector::Zero);
-    unused.find_map(|at| {
-        let sector = Sector::read(segment, index(at + 1), bytes);
-        matches!(sector, Sector::Sound(..)).then_some((at, sector))
-    })
+impl Corruption {
+    const fn into_halt(self) -> Halt {
+        Halt::LogDamaged {
+            segment: self.segment,
+            sector: self.sector,
+        }
+    }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Way {
-    On,
-    Stop,
-}
-
+/// The state of a replay, which visits the groups in order.
 struct Walk {
     watermark: u64,
     /// The next expected group.
@@ -359,12 +346,27 @@ struct Walk {
 }
 
 impl Walk {
+    /// Replays all segments, and checks that the log reaches the watermark.
+    fn run<P: Probe>(&mut self, segments: &[Segment<'_>], probe: &mut P) -> Result<(), Corruption> {
+        for segment in segments {
+            self.segment(segment, probe)?;
+            if injected::replay_stops_before_last_segment(self, segment, segments, probe) {
+                break;
+            }
+        }
+        if self.next <= self.watermark {
+            let (segment, sector) = self.missing;
+            return Err(CorruptionKind::MissingGroup.at(segment, sector));
+        }
+        Ok(())
+    }
+
+    /// Replays the groups of one segment that no later segment voids.
     fn segment<P: Probe>(
         &mut self,
         segment: &Segment<'_>,
-        last: bool,
         probe: &mut P,
-    ) -> Result<Way, Halt> {
+    ) -> Result<(), Corruption> {
         self.extents.push(Extent {
             base: Base {
                 segment: segment.header.number,
@@ -374,53 +376,30 @@ impl Walk {
             early: segment.header.cuts(),
             record_bytes: 0,
         });
-        let grid = segment.header.grid;
-        let behind = |at| grid.from(index(at)) as usize;
-        let mut at = behind(1);
+        let mut at = segment.align(1);
         while at < segment.end() && self.next <= segment.limit {
             let Some(end) = whole(segment, at, self.next) else {
-                if let Some(end) = zero_filled(segment, at, self.next)
-                    && probe.flip(Bug::ZeroedRecordValid, false, true)
-                {
-                    self.take_zero_filled(segment, at..end);
-                    at = behind(end).min(segment.end());
+                if injected::pass_incomplete_group(self, segment, &mut at, probe) {
                     continue;
                 }
-                if let Some(next) = behind_damage(segment, at, self.next)
-                    && probe.flip(Bug::FaultyEntrySaysAbsent, false, true)
-                {
-                    at = next;
-                    self.next += 1;
-                    continue;
-                }
-                return self.tail(segment, at, probe);
+                return self.tail(segment, at);
             };
             if self.torn {
-                return self.gap(segment.header.number, index(at), probe);
+                return Err(CorruptionKind::MissingGroup.at(segment.header.number, index(at)));
             }
             self.take(segment, at..end)?;
-            at = behind(end);
+            at = segment.align(end);
         }
         self.missing = (segment.header.number, index(at));
-        let torn_and_void = (at..segment.end()).any(|at| segment.sector(at) != Sector::Zero)
-            && whole(segment, at, self.next).is_none();
-        let go_on = probe.flip(
-            Bug::ReplayStopsBeforeLastSegment,
-            true,
-            last || !torn_and_void,
-        );
-        if go_on { Ok(Way::On) } else { Ok(self.stop()) }
+        Ok(())
     }
 
     /// Collects the records of a complete group.
-    fn take(&mut self, segment: &Segment<'_>, sectors: Range<usize>) -> Result<(), Halt> {
-        let damaged = Halt::LogDamaged {
-            segment: segment.header.number,
-            sector: index(sectors.start),
-        };
+    fn take(&mut self, segment: &Segment<'_>, sectors: Range<usize>) -> Result<(), Corruption> {
+        let invalid = CorruptionKind::InvalidGroup.at(segment.header.number, index(sectors.start));
         let payload = segment.payload(sectors);
         for record in record::records(&payload) {
-            let record = record.map_err(|_| damaged)?;
+            let record = record.map_err(|_| invalid)?;
             if let Some(extent) = self.extents.last_mut() {
                 extent.hold(&record);
             }
@@ -428,7 +407,7 @@ impl Walk {
         }
         if self.next > self.watermark {
             if !self.above.is_empty() || self.next > self.watermark + 1 {
-                return Err(damaged);
+                return Err(invalid);
             }
             self.above = payload.into_owned();
         }
@@ -436,39 +415,15 @@ impl Walk {
         Ok(())
     }
 
-    /// Takes what decodes of a group whose missing sectors are read as zeros, which only a mutant
-    /// does.
-    fn take_zero_filled(&mut self, segment: &Segment<'_>, sectors: Range<usize>) {
-        let mut payload = vec![0; sectors.len() * sector::PAYLOAD];
-        for (at, room) in sectors.zip(payload.chunks_mut(sector::PAYLOAD)) {
-            if let Some(Sector::Sound(_, piece)) = segment.sectors.get(at - 1) {
-                room[..piece.len()].copy_from_slice(piece);
-            }
-        }
-        let records = record::records(&payload).map_while(Result::ok);
-        for record in records {
-            if self.next > self.watermark {
-                record::put(&mut self.above, &record);
-            }
-            self.records.push(record);
-        }
-        self.next += 1;
-    }
-
     /// Classifies the rest of a segment as unused, torn or corrupt, when the expected group is not
     /// complete at sector `start`.
-    fn tail<P: Probe>(
-        &mut self,
-        segment: &Segment<'_>,
-        start: usize,
-        probe: &mut P,
-    ) -> Result<Way, Halt> {
+    fn tail(&mut self, segment: &Segment<'_>, start: usize) -> Result<(), Corruption> {
         let number = segment.header.number;
         let (mut part, mut stray) = (false, false);
         for at in start..segment.end() {
             match segment.sector(at) {
                 Sector::Zero => (),
-                Sector::Bad => return self.rotten(number, index(at), probe),
+                Sector::Bad => return Err(CorruptionKind::InvalidSector.at(number, index(at))),
                 Sector::Sound(head, _)
                     if head.group == self.next && at == start + usize::from(head.index) =>
                 {
@@ -481,44 +436,11 @@ impl Walk {
             || (part && (self.next <= self.watermark || self.torn))
             || (part && !self.above.is_empty())
         {
-            return self.gap(number, index(start), probe);
+            return Err(CorruptionKind::MissingGroup.at(number, index(start)));
         }
         self.torn |= part;
         self.missing = (number, index(start));
-        Ok(Way::On)
-    }
-
-    /// A sector that is neither zero nor sound.
-    fn rotten<P: Probe>(&mut self, segment: u64, sector: u32, probe: &mut P) -> Result<Way, Halt> {
-        let tail = self.next > self.watermark;
-        let bug = if tail {
-            Bug::BitrotTailTakenAsTorn
-        } else {
-            Bug::MidlogCorruptionIsTail
-        };
-        if probe.flip(bug, false, true) {
-            Ok(self.stop())
-        } else {
-            Err(Halt::LogDamaged { segment, sector })
-        }
-    }
-
-    /// A group that must be there is not.
-    fn gap<P: Probe>(&mut self, segment: u64, sector: u32, probe: &mut P) -> Result<Way, Halt> {
-        let ends = probe.flip(Bug::TornTailNotTruncated, false, true)
-            || probe.flip(Bug::WriteAfterFailedFsyncAcked, false, true);
-        if ends {
-            Ok(self.stop())
-        } else {
-            Err(Halt::LogDamaged { segment, sector })
-        }
-    }
-
-    /// Takes this for the log's end, whatever is known of more. Only planted bugs come here.
-    fn stop(&mut self) -> Way {
-        self.watermark = self.watermark.min(self.next - 1);
-        self.torn = true;
-        Way::Stop
+        Ok(())
     }
 }
 
@@ -542,35 +464,9 @@ fn whole(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
         .then_some(end)
 }
 
-/// The end of the group that starts at sector `start`, if its first sector is there and others were
-/// never written.
-fn zero_filled(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
-    let Some(Sector::Sound(first, _)) = segment.sectors.get(start - 1) else {
-        return None;
-    };
-    let end = start + usize::from(first.count);
-    let fits = |at: usize| match segment.sectors.get(at - 1) {
-        Some(Sector::Sound(head, _)) => {
-            head.group == group && usize::from(head.index) == at - start
-        }
-        Some(Sector::Bad) => false,
-        Some(Sector::Zero) | None => true,
-    };
-    (end <= segment.header.sectors as usize && (start..end).all(fits)).then_some(end)
-}
-
-/// Where the group after this one starts, if this one, at sector `start`, is damaged.
-fn behind_damage(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
-    let next = (start..segment.end()).find(|at| {
-        matches!(segment.sector(*at), Sector::Sound(head, _)
-            if head.group == group + 1 && head.index == 0)
-    })?;
-    let damaged = (start..next).any(|at| segment.sector(at) == Sector::Bad);
-    damaged.then_some(next)
-}
-
 fn index(at: usize) -> u32 {
     u32::try_from(at).unwrap_or(u32::MAX)
 }
 
+mod injected;
 pub(crate) mod salvage;

@@ -5,8 +5,6 @@
 //! (`archive`), a partly received snapshot (`fetched`) and the space reserve (`reserve`), and to
 //! the scrubber (`scrub`). The parent module specifies the formats.
 
-use std::sync::Arc;
-
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
 use self::open::Open;
@@ -506,26 +504,14 @@ impl Store {
             lost,
             lost_is_chosen,
         };
-        let carried = !log.above.is_empty();
-        let above = if probe.flip(Bug::RecoveredTailNotRewritten, false, carried) {
-            [].into()
-        } else {
-            Arc::from(log.above)
-        };
-        let wider = self.grid != Grid::SECTORS;
-        let grid = if probe.flip(Bug::GroupsShareABlock, false, wider) {
-            Grid::SECTORS
-        } else {
-            self.grid
-        };
         let start = Start {
             identity: self.identity,
             sectors: self.sectors,
-            grid,
+            grid: injected::groups_share_a_block(self.grid, probe),
             number,
             synced: log.synced,
             cut: log.cut,
-            above,
+            above: injected::recovered_tail_not_rewritten(log.above, probe).into(),
             // The last boot may have released the reserve, and a full-size segment would take that
             // room.
             begins_small: log.extents.len() > 1,
@@ -535,15 +521,10 @@ impl Store {
         let kept = if lost.is_some() { &[] } else { &snapshots[..] };
         let archive = Archive::open(self.identity, number, kept);
         let writer = Writer::open(start, disk, probe);
-        let written = if probe.flip(Bug::IncarnationNotKept, true, false) {
-            incarnation
-        } else {
-            copy.incarnation
-        };
         let old_end = lost.map(|_| copy.synced);
         let keeper = Keeper::open(
             Copy {
-                incarnation: written,
+                incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
                 synced: old_end.unwrap_or_else(|| writer.synced_end()),
                 ..copy
             },
@@ -609,6 +590,7 @@ impl Store {
     }
 }
 
+mod injected;
 mod open;
 mod repair;
 mod space;

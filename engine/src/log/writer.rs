@@ -134,8 +134,7 @@ struct Flight {
     data: Bytes,
     op: OpId,
     syncing: bool,
-    /// Sectors that are written after a first sync; only a planted bug leaves any.
-    rest: Option<(u64, Bytes)>,
+    withheld: injected::Withheld,
 }
 
 /// An event that the writer reports after a completion.
@@ -242,9 +241,8 @@ impl Writer {
     /// Returns where replay must start after a snapshot of the slots below `below`.
     pub(crate) fn base<P: Probe>(&self, below: Slot, probe: &mut P) -> Base {
         let needed = self.extents.iter().find(|extent| extent.end > below);
-        let (last, any) = (self.extents.last(), needed.is_some());
-        let forgets = probe.flip(Bug::LogCutThroughOpenVotes, false, any && needed != last);
-        let needed = needed.filter(|_| !forgets).or(last);
+        let needed = injected::log_cut_through_open_votes(needed, &self.extents, probe);
+        let needed = needed.or(self.extents.last());
         needed.map_or(Base::default(), |extent| extent.base)
     }
 
@@ -310,22 +308,22 @@ impl Writer {
         );
         let count = self.fill(place);
         self.taken.0 += count;
-        let data = self.frame(place);
-        let (whole, rest) = self.split(data, place, probe);
+        let mut data = self.frame(place);
+        let withheld = injected::batch_acked_after_first_record(&mut data, place, probe);
         let offset = u64::from(place.sector) * SECTOR as u64;
         let op = disk.submit(DiskOp::Write {
             file: place.file,
             offset,
-            data: whole.clone(),
+            data: data.clone(),
         });
         self.flight = Some(Flight {
             file: place.file,
             group: self.group,
             last: self.taken,
-            data: whole,
+            data,
             op,
             syncing: false,
-            rest,
+            withheld,
         });
         self.group += 1;
         if self.active.is_some_and(|active| self.wants_spare(active)) {
@@ -356,15 +354,7 @@ impl Writer {
                 self.keep_named(step, disk);
                 self.abandon(disk);
                 self.backoff.wait(now.mono);
-                if let Some(rescue) = &mut self.rescue
-                    && probe.flip(
-                        Bug::SecondRescueForgetsGroup,
-                        false,
-                        !rescue.payload.is_empty(),
-                    )
-                {
-                    rescue.payload = [].into();
-                }
+                injected::second_rescue_forgets_group(self, probe);
                 None
             }
         }
@@ -466,23 +456,6 @@ impl Writer {
         self.grid.from(sector + sector::sectors(payload.len()))
     }
 
-    /// What is written at first, and what is left for later: nothing, unless a bug is planted.
-    fn split<P: Probe>(
-        &self,
-        data: Bytes,
-        place: Place,
-        probe: &mut P,
-    ) -> (Bytes, Option<(u64, Bytes)>) {
-        if probe.flip(Bug::BatchAckedAfterFirstRecord, false, data.len() > SECTOR) {
-            let rest = (
-                u64::from(place.sector + 1) * SECTOR as u64,
-                Arc::from(&data[SECTOR..]),
-            );
-            return (Arc::from(&data[..SECTOR]), Some(rest));
-        }
-        (data, None)
-    }
-
     fn on_written<P: Probe>(
         &mut self,
         well: bool,
@@ -496,9 +469,7 @@ impl Writer {
         let flight = self.flight.as_mut()?;
         flight.op = disk.submit(DiskOp::Sync(flight.file));
         flight.syncing = true;
-        probe
-            .flip(Bug::AcceptedBeforeFsync, false, true)
-            .then_some(Wrote::Durable(flight.last))
+        injected::accepted_before_fsync(flight, probe)
     }
 
     fn on_synced<P: Probe>(
@@ -509,36 +480,24 @@ impl Writer {
     ) -> Option<Wrote> {
         let flight = self.flight.as_mut()?;
         if !probe.flip(Bug::FsyncErrorIgnored, well, true) {
-            if probe.flip(Bug::FsyncRetryTrusted, false, true) {
-                flight.op = disk.submit(DiskOp::Sync(flight.file));
-            } else if probe.flip(Bug::WriteAfterFailedFsyncAcked, false, true) {
-                self.flight = None;
-                self.pump(disk, probe);
-            } else {
+            if !injected::mishandle_failed_fsync(self, disk, probe) {
                 self.fail(disk, probe);
             }
             return None;
         }
         let last = flight.last;
-        if let Some((offset, rest)) = flight.rest.take() {
-            flight.op = disk.submit(DiskOp::Write {
-                file: flight.file,
-                offset,
-                data: rest.clone(),
-            });
-            flight.syncing = false;
-            flight.data = [&*flight.data, &*rest].concat().into();
+        if injected::write_withheld(flight, disk) {
             return Some(Wrote::Durable(last));
         }
         self.synced = flight.group;
         self.flight = None;
-        let waiting = self.queue.len() as u64;
-        let all = probe.flip(Bug::SyncCoversWhatCameLater, false, waiting > 0);
+        let last = injected::sync_covers_what_came_later(last, self.queue.len(), probe);
         self.pump(disk, probe);
-        Some(Wrote::Durable(Lsn(last.0 + if all { waiting } else { 0 })))
+        Some(Wrote::Durable(last))
     }
 }
 
+mod injected;
 mod lemmas;
 mod making;
 mod scrubbed;

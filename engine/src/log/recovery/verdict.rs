@@ -2,17 +2,15 @@
 
 use synod_port::files::FileName;
 
-use super::{Found, ROUNDS, Recovery, What};
+use super::{Found, ROUNDS, Recovery, What, injected};
 use crate::bugs::Bug;
-use crate::config::SECTOR;
 use crate::fact::Fact;
-use crate::ids::{Ballot, Incarnation, Slot};
+use crate::ids::Slot;
 use crate::io::Halt;
 use crate::log::archive::{self, Base, Filed};
-use crate::log::promise::{Copy, SyncedEnd};
+use crate::log::promise::Copy;
 use crate::log::replay::salvage::salvage;
 use crate::log::replay::{Extent, Replayed, highest_group, replay};
-use crate::log::sector::Sector;
 use crate::log::segment::{Header, NO_CUT, log_name, name};
 use crate::probe::Probe;
 use crate::record::Record;
@@ -211,8 +209,7 @@ impl Recovery {
         let void = |extent: &mut Extent| all_named && extent.base.group > synced && !named(extent);
         let mut spent: Vec<_> = log.extents.extract_if(.., void).collect();
         let last = spent.iter().rposition(|extent| extent.early).unwrap_or(0);
-        let piles_up = probe.flip(Bug::ShortLivesPileUp, false, last > 0);
-        let needed = spent.split_off(if piles_up { 0 } else { last });
+        let needed = spent.split_off(injected::short_lives_pile_up(last, probe));
         let file = |extent: &Extent| log_name(extent.base.segment);
         let mut litter: Vec<_> = needed.iter().map(file).collect();
         litter.extend(self.segments.keys().map(|segment| log_name(*segment)));
@@ -281,19 +278,15 @@ impl Recovery {
         let Some(newest) = snapshots.last() else {
             // If the first segment starts after group 1, the log was compacted after a snapshot.
             let header = first.and_then(|(_, bytes)| Header::read(bytes)?.ok());
-            let cut = header.is_some_and(|header| header.first > 1);
-            let lost = cut && !self.ruined.is_empty();
-            return if probe.flip(Bug::CorruptSnapshotMeansEmpty, lost, false) {
-                Err(Halt::SnapshotLost)
-            } else if let Some(header) = header.filter(|_| lost) {
-                // What only the mutant does: it goes on with what is left of the log.
-                let segment = header.number;
-                let group = first_group(&self.segments[&segment], segment).unwrap_or(header.first);
-                Ok(Base { segment, group })
-            } else {
-                let segment = first.map_or(0, |(number, _)| *number);
-                Ok(Base { segment, group: 1 })
-            };
+            let orphan = header.filter(|header| header.first > 1 && !self.ruined.is_empty());
+            if let Some(base) = injected::corrupt_snapshot_means_empty(self, orphan, probe) {
+                return Ok(base);
+            }
+            if orphan.is_some() {
+                return Err(Halt::SnapshotLost);
+            }
+            let segment = first.map_or(0, |(number, _)| *number);
+            return Ok(Base { segment, group: 1 });
         };
         if self.segments.contains_key(&newest.base.segment) {
             Ok(newest.base)
@@ -305,27 +298,16 @@ impl Recovery {
         }
     }
 
+    /// Merges the intact promise copies, taking the highest value of each field.
     fn promise<P: Probe>(&self, probe: &mut P) -> Result<Copy, Halt> {
         let (identity, generation) = (self.identity, self.generation);
         if self.copies.is_empty() {
-            let blank = self.promises.is_empty() && self.segments.is_empty();
-            if !probe.flip(Bug::CorruptPromiseIsFreshStart, false, true)
-                && !probe.flip(Bug::AmnesiacRejoinsAsVoter, false, blank)
-            {
-                return Err(if !self.unreadable.is_empty() {
-                    Halt::Unreadable
-                } else {
-                    Halt::PromiseLost
-                });
-            }
-            return Ok(Copy {
-                identity,
-                generation,
-                incarnation: Incarnation(generation),
-                promised: Ballot::ZERO,
-                writes: 0,
-                synced: SyncedEnd::default(),
-            });
+            let halt = if self.unreadable.is_empty() {
+                Halt::PromiseLost
+            } else {
+                Halt::Unreadable
+            };
+            return injected::start_without_promise(self, probe).ok_or(halt);
         }
         let promised = self
             .copies
@@ -333,9 +315,7 @@ impl Recovery {
             .map(|copy| copy.promised)
             .max()
             .unwrap_or_default();
-        let bound = promised > Ballot::ZERO;
-        let forgets = probe.flip(Bug::PromiseForgottenAtRestart, false, bound);
-        let promised = if forgets { Ballot::ZERO } else { promised };
+        let promised = injected::promise_forgotten_at_restart(promised, probe);
         let incarnation = self
             .copies
             .iter()
@@ -351,15 +331,5 @@ impl Recovery {
             writes: 0,
             synced: synced.unwrap_or_default(),
         })
-    }
-}
-
-/// The first group in a segment.
-fn first_group(bytes: &[u8], segment: u64) -> Option<u64> {
-    let first = Header::read(bytes)?.ok()?.grid.first();
-    let start = first as usize * SECTOR;
-    match Sector::read(segment, first, bytes.get(start..start + SECTOR)?) {
-        Sector::Sound(head, _) => Some(head.group),
-        _ => None,
     }
 }

@@ -3,10 +3,9 @@
 
 use synod_port::files::{DiskError, FileName, OpId};
 
-use super::Told;
 use super::repair::Repair;
 use super::space_state::Space;
-use crate::bugs::Bug;
+use super::{Told, injected};
 use crate::contract;
 use crate::fact::Fact;
 use crate::ids::Lsn;
@@ -146,9 +145,7 @@ impl Open {
                 if is_there {
                     self.miss(file);
                 }
-                if probe.flip(Bug::DamagedSegmentGoesFirst, false, is_there) {
-                    disk.remove(file);
-                }
+                injected::damaged_segment_goes_first(file, is_there, disk, probe);
                 is_there
             }
             Holds::Snapshot(..) => {

@@ -66,9 +66,7 @@ impl Writer {
     pub(super) fn fail<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         let flight = self.flight.take().expect("a group is in flight");
         let mut payload = sector::payload_of(&flight.data);
-        if let Some((_, rest)) = &flight.rest {
-            payload.extend(sector::payload_of(rest));
-        }
+        flight.withheld.append_payload(&mut payload);
         self.rescue = Some(Rescue::new(self.synced, payload.into(), Some(flight.last)));
         self.group = flight.group;
         self.active = None;

@@ -1,0 +1,44 @@
+//! The injected bugs of the snapshot files.
+//!
+//! Each hook is named after its [`Bug`]. Unless that bug is injected, a hook has no effect: it
+//! returns the correct value that it was given, `false` or `None`.
+
+use super::{Archive, Archived, Base, Filed, KEPT, Kept, Work};
+use crate::bugs::Bug;
+use crate::probe::Probe;
+
+/// Drops a snapshot whose write has failed, instead of retrying it.
+pub(super) fn failed_snapshot_dropped<P: Probe>(archive: &mut Archive, probe: &mut P) {
+    if probe.flip(Bug::FailedSnapshotDropped, false, true) {
+        archive.work = None;
+    }
+}
+
+/// Reports a snapshot as durable when it is written but not yet synced.
+pub(super) fn truncate_before_snapshot_durable<P: Probe>(
+    work: &Work,
+    kept: &[Kept],
+    probe: &mut P,
+) -> Option<Archived> {
+    let is_written = || work.is_written();
+    if !probe.flip_with(Bug::TruncateBeforeSnapshotDurable, false, is_written) {
+        return None;
+    }
+    let Filed { base, snapshot, .. } = &work.filed;
+    let oldest = kept.first().map_or(*base, |kept| kept.base);
+    Some(Archived {
+        below: snapshot.below,
+        base: oldest.max(*base),
+    })
+}
+
+/// Keeps the log only from the newest snapshot on, instead of from `needed`.
+pub(super) fn log_cut_behind_newest<P: Probe>(needed: Base, kept: &[Kept], probe: &mut P) -> Base {
+    let newest = kept.last().map_or(needed, |kept| kept.base);
+    let removes_more = kept.len() >= KEPT && newest > needed;
+    if probe.flip(Bug::LogCutBehindNewest, false, removes_more) {
+        newest
+    } else {
+        needed
+    }
+}
