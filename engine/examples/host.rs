@@ -47,10 +47,10 @@ fn run(
     nodes: &[SocketAddr],
     stop: &AtomicBool,
 ) -> io::Result<()> {
-    let began = Instant::now();
+    let start = Instant::now();
     let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
     let now = || Now {
-        mono: Mono(nanos(began.elapsed())),
+        mono: Mono(nanos(start.elapsed())),
         wall: Wall(nanos(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default())),
     };
     // The entropy only randomises timeouts. It should differ between nodes and between boots.
@@ -88,8 +88,8 @@ fn run(
                 }
             }
         }
-        let patience = node.deadline().map_or(0, |at| (at - now().mono).0);
-        socket.set_read_timeout(Some(Duration::from_nanos(patience.max(1_000))))?;
+        let timeout = node.deadline().map_or(0, |at| (at - now().mono).0);
+        socket.set_read_timeout(Some(Duration::from_nanos(timeout.max(1_000))))?;
         if let Ok((length, from)) = socket.recv_from(&mut buffer) {
             let bytes = &buffer[..length];
             let peer = (0..).zip(nodes).find(|(_, address)| **address == from);
@@ -172,7 +172,7 @@ fn serve<T>(folder: &Path, work: impl FnOnce(&[SocketAddr]) -> io::Result<T>) ->
 }
 
 /// Sends a request to each node in turn until the leader answers.
-fn ask(nodes: &[SocketAddr], request: &Request) -> io::Result<Outcome> {
+fn send_request(nodes: &[SocketAddr], request: &Request) -> io::Result<Outcome> {
     let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0))?;
     socket.set_read_timeout(Some(Duration::from_millis(100)))?;
     let bytes = encode_request(&mut Vec::new(), config(0).cluster, request);
@@ -211,7 +211,7 @@ fn main() -> io::Result<()> {
     }
     let (key, value) = (&b"colour"[..], &b"green"[..]);
     let put = serve(&folder, |nodes| {
-        let opened = ask(nodes, &Request::Register { nonce: 1 })?;
+        let opened = send_request(nodes, &Request::Register { nonce: 1 })?;
         let Outcome::Registered(session) = opened else {
             return Ok(opened);
         };
@@ -221,13 +221,13 @@ fn main() -> io::Result<()> {
             answered_below: Sequence(0),
             operation: encoded(Operation::Put { key, value }),
         };
-        ask(nodes, &put)
+        send_request(nodes, &put)
     })?;
     assert!(matches!(put, Outcome::Done { .. }), "{put:?}");
 
     let (nonce, operation) = (2, encoded(Operation::Get { key }));
     let read = serve(&folder, |nodes| {
-        ask(nodes, &Request::Read { nonce, operation })
+        send_request(nodes, &Request::Read { nonce, operation })
     })?;
     let Outcome::Read { result, .. } = read else {
         panic!("expected the result of the read, got {read:?}");

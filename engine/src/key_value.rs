@@ -226,8 +226,8 @@ impl KeyValue {
     }
 
     fn delete(&mut self, key: &[u8]) {
-        if let Some(gone) = self.entries.remove(hash(key), key) {
-            self.digest = self.digest.wrapping_sub(gone.hash);
+        if let Some(removed) = self.entries.remove(hash(key), key) {
+            self.digest = self.digest.wrapping_sub(removed.hash);
         }
     }
 }
@@ -426,9 +426,9 @@ mod tests {
             steps in prop::collection::vec((0u8..4, 0u8..3, any::<u8>()), 0..60),
         ) {
             let mut store = KeyValue::new();
-            for (what, key, value) in steps {
+            for (action, key, value) in steps {
                 let (key, value) = ([key], [value]);
-                apply(&mut store, match what {
+                apply(&mut store, match action {
                     0 => Operation::Put { key: &key, value: &value },
                     1 | 2 => Operation::Append { key: &key, suffix: &value },
                     _ => Operation::Delete { key: &key },

@@ -147,10 +147,10 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             }
             Input::Deadline => self.on_deadline(now, out),
             Input::Disk { op, result } => {
-                let told = self.files(out, |store, disk, probe| {
+                let event = self.files(out, |store, disk, probe| {
                     store.on_disk(now, op, result, disk, probe)
                 });
-                self.on_told(now, told, out);
+                self.on_told(now, event, out);
             }
         }
         self.flush(now, out);
@@ -282,7 +282,8 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
             return;
         }
         let message = message::get(&frame).ok();
-        let Some(message) = message.filter(|one| bytes.len() <= VALUE_MAX || fits(one)) else {
+        let Some(message) = message.filter(|message| bytes.len() <= VALUE_MAX || fits(message))
+        else {
             contract!(
                 replica.probe(),
                 PeersMakeSense,
@@ -339,9 +340,9 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     }
 
     /// Passes an event from the store to the replica.
-    fn on_told(&mut self, now: Now, told: Option<Told>, out: &mut impl Sink) {
+    fn on_told(&mut self, now: Now, event: Option<Told>, out: &mut impl Sink) {
         let fx = &mut self.effects;
-        match (told, &mut self.replica) {
+        match (event, &mut self.replica) {
             (None, _) => (),
             (Some(Told::Halt(halt)), _) => {
                 self.halt(halt, out);
@@ -432,16 +433,16 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
                     None
                 });
             }
-            let told = match self.effects.promise.take() {
+            let event = match self.effects.promise.take() {
                 Some(ballot) => {
                     self.files(out, |store, disk, probe| store.promise(ballot, disk, probe))
                 }
                 None => match self.poll_files(out) {
                     None => return self.holds_together(now.mono),
-                    told => told,
+                    event => event,
                 },
             };
-            self.on_told(now, told, out);
+            self.on_told(now, event, out);
         }
     }
 
@@ -522,11 +523,11 @@ impl<M: StateMachine, P: Probe> Node<M, P> {
     ) -> Option<Told> {
         let probe = probe_mut(&mut self.replica, &mut self.parts);
         let store = self.store.as_mut()?;
-        let told = act(store, &mut Disk::new(&mut self.ops, out), probe);
+        let event = act(store, &mut Disk::new(&mut self.ops, out), probe);
         if probe.contracts() {
             store.holds_together(probe);
         }
-        told
+        event
     }
 }
 

@@ -55,22 +55,22 @@ impl<T: Clone> Slots<T> {
     }
 
     /// Appends an item for the next slot.
-    pub fn push(&mut self, thing: T) {
+    pub fn push(&mut self, item: T) {
         if self.length.is_multiple_of(CHUNK) {
             self.chunks.push(Arc::new(Vec::with_capacity(CHUNK)));
         }
         let last = self.chunks.last_mut().expect("the last chunk exists");
-        Arc::make_mut(last).push(thing);
+        Arc::make_mut(last).push(item);
         self.length += 1;
     }
 
     /// Removes the items below `slot`. Memory is freed in whole chunks.
     pub fn forget_below(&mut self, slot: Slot) {
         self.first = slot.clamp(self.first, self.end());
-        let gone = self.first.since(self.base) as usize / CHUNK;
-        self.chunks.drain(..gone);
-        self.base = Slot(self.base.0 + (gone * CHUNK) as u64);
-        self.length -= gone * CHUNK;
+        let freed = self.first.since(self.base) as usize / CHUNK;
+        self.chunks.drain(..freed);
+        self.base = Slot(self.base.0 + (freed * CHUNK) as u64);
+        self.length -= freed * CHUNK;
     }
 
     /// Returns the items from `slot` on, with their slots.

@@ -58,11 +58,11 @@ impl Snapshot {
     pub(crate) fn write<T>(&mut self, write: impl FnOnce(&mut Vec<u8>) -> T) -> T {
         let state = Arc::make_mut(&mut self.state);
         let before = state.len();
-        let told = write(state);
+        let result = write(state);
         let mut sum = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!self.sum));
         sum.update(&state[before..]);
         self.sum = u32::try_from(sum.finalize()).expect("a CRC-32C has 32 bits");
-        told
+        result
     }
 }
 

@@ -78,13 +78,13 @@ impl<K: Key, T> Sorted<K, T> {
     #[must_use]
     pub fn get(&self, key: K) -> Option<&T> {
         let at = self.find(key).ok()?;
-        self.entries.get(at).map(|(_, thing)| thing)
+        self.entries.get(at).map(|(_, value)| value)
     }
 
     /// Returns the value of `key` mutably.
     pub fn get_mut(&mut self, key: K) -> Option<&mut T> {
         let at = self.find(key).ok()?;
-        self.entries.get_mut(at).map(|(_, thing)| thing)
+        self.entries.get_mut(at).map(|(_, value)| value)
     }
 
     /// Returns the value of `key` mutably, after inserting the default if the key is absent.
@@ -101,11 +101,11 @@ impl<K: Key, T> Sorted<K, T> {
 
     /// Inserts a value, and returns the one that it replaces.
     #[inline]
-    pub fn insert(&mut self, key: K, thing: T) -> Option<T> {
+    pub fn insert(&mut self, key: K, value: T) -> Option<T> {
         match self.find(key) {
-            Ok(at) => Some(std::mem::replace(&mut self.entries[at].1, thing)),
+            Ok(at) => Some(std::mem::replace(&mut self.entries[at].1, value)),
             Err(at) => {
-                self.put(at, key, thing);
+                self.put(at, key, value);
                 None
             }
         }
@@ -118,7 +118,7 @@ impl<K: Key, T> Sorted<K, T> {
         } else {
             self.entries.remove(self.find(key).ok()?)
         };
-        entry.map(|(_, thing)| thing)
+        entry.map(|(_, value)| value)
     }
 
     /// Removes all entries below `key`.
@@ -131,7 +131,7 @@ impl<K: Key, T> Sorted<K, T> {
     /// Returns the entry with the lowest key.
     #[must_use]
     pub fn first(&self) -> Option<(K, &T)> {
-        self.entries.front().map(|(key, thing)| (*key, thing))
+        self.entries.front().map(|(key, value)| (*key, value))
     }
 
     /// Removes and returns the entry with the lowest key.
@@ -142,7 +142,7 @@ impl<K: Key, T> Sorted<K, T> {
     /// Returns the entry with the highest key.
     #[must_use]
     pub fn last(&self) -> Option<(K, &T)> {
-        self.entries.back().map(|(key, thing)| (*key, thing))
+        self.entries.back().map(|(key, value)| (*key, value))
     }
 
     /// Returns the entries from `key` on, in order.
@@ -150,27 +150,27 @@ impl<K: Key, T> Sorted<K, T> {
         let start = self.find(key).unwrap_or_else(|at| at);
         self.entries
             .range(start..)
-            .map(|(key, thing)| (*key, thing))
+            .map(|(key, value)| (*key, value))
     }
 
     /// Returns all entries in order.
     pub fn iter(&self) -> impl Iterator<Item = (K, &T)> {
-        self.entries.iter().map(|(key, thing)| (*key, thing))
+        self.entries.iter().map(|(key, value)| (*key, value))
     }
 
     /// Returns all entries in order, with mutable values.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (K, &mut T)> {
-        self.entries.iter_mut().map(|(key, thing)| (*key, thing))
+        self.entries.iter_mut().map(|(key, value)| (*key, value))
     }
 
     /// Inserts an entry at index `at`. Most entries go at the end, where `push_back` is faster than
     /// `insert`.
     #[inline]
-    fn put(&mut self, at: usize, key: K, thing: T) {
+    fn put(&mut self, at: usize, key: K, value: T) {
         if at == self.entries.len() {
-            self.entries.push_back((key, thing));
+            self.entries.push_back((key, value));
         } else {
-            self.entries.insert(at, (key, thing));
+            self.entries.insert(at, (key, value));
         }
     }
 
@@ -189,11 +189,11 @@ impl<K: Key, T> Sorted<K, T> {
     /// distance from the first key is tried before a binary search.
     #[inline]
     fn search(&self, key: K) -> Result<usize, usize> {
-        let Some(behind) = key.number().checked_sub(self.entries[0].0.number()) else {
+        let Some(distance) = key.number().checked_sub(self.entries[0].0.number()) else {
             return Err(0);
         };
-        let at = usize::try_from(behind).unwrap_or(usize::MAX);
-        if self.entries.get(at).is_some_and(|(there, _)| *there == key) {
+        let at = usize::try_from(distance).unwrap_or(usize::MAX);
+        if self.entries.get(at).is_some_and(|(found, _)| *found == key) {
             return Ok(at);
         }
         self.entries.binary_search_by_key(&key, |(key, _)| *key)
@@ -213,30 +213,30 @@ mod tests {
             steps in prop::collection::vec((0u8..6, 0u64..12, any::<u8>()), 0..80),
         ) {
             let (mut sorted, mut map) = (Sorted::new(), BTreeMap::new());
-            for (what, key, thing) in steps {
+            for (action, key, value) in steps {
                 let key = Slot(key);
-                match what {
-                    0 | 1 => prop_assert_eq!(sorted.insert(key, thing), map.insert(key, thing)),
+                match action {
+                    0 | 1 => prop_assert_eq!(sorted.insert(key, value), map.insert(key, value)),
                     2 => prop_assert_eq!(sorted.remove(key), map.remove(&key)),
                     3 => prop_assert_eq!(sorted.pop_first(), map.pop_first()),
                     4 => {
                         sorted.remove_below(key);
                         map = map.split_off(&key);
                     }
-                    _ => *sorted.get_or_default(key) = *map.entry(key).insert_entry(thing).get(),
+                    _ => *sorted.get_or_default(key) = *map.entry(key).insert_entry(value).get(),
                 }
                 prop_assert_eq!(sorted.get(key), map.get(&key));
                 prop_assert_eq!(
                     sorted.first(),
-                    map.first_key_value().map(|(key, thing)| (*key, thing)),
+                    map.first_key_value().map(|(key, value)| (*key, value)),
                 );
                 prop_assert_eq!(
                     sorted.last(),
-                    map.last_key_value().map(|(key, thing)| (*key, thing)),
+                    map.last_key_value().map(|(key, value)| (*key, value)),
                 );
-                prop_assert!(sorted.from(key).eq(map.range(key..).map(|(key, thing)| (
+                prop_assert!(sorted.from(key).eq(map.range(key..).map(|(key, value)| (
                     *key,
-                    thing,
+                    value,
                 ))));
                 prop_assert_eq!((sorted.len(), sorted.is_empty()), (map.len(), map.is_empty()));
             }

@@ -123,12 +123,12 @@ impl<'a> Reader<'a> {
 
     /// Reads a counter below [`COUNT_END`]. `name` identifies the counter in the error.
     #[inline]
-    pub(crate) fn counter(&mut self, what: &'static str) -> Result<u64, Malformed> {
+    pub(crate) fn counter(&mut self, name: &'static str) -> Result<u64, Malformed> {
         self.u64().and_then(|n| {
             if n < COUNT_END {
                 Ok(n)
             } else {
-                Err(Malformed::Range(what))
+                Err(Malformed::Range(name))
             }
         })
     }

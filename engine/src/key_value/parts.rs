@@ -103,14 +103,14 @@ impl Parts {
         let at = parts[part].pairs.find(hash, key).ok()?;
         let pairs = Arc::make_mut(&mut parts[part].pairs);
         pairs.hashes.remove(at);
-        let gone = pairs.all.remove(at);
+        let removed = pairs.all.remove(at);
         if pairs.all.is_empty() {
             parts.remove(part);
             if let Some(first) = parts.first_mut() {
                 first.first = 0;
             }
         }
-        Some(gone)
+        Some(removed)
     }
 
     /// Returns the number of chunks.
@@ -224,12 +224,12 @@ mod tests {
             steps in prop::collection::vec((0u8..4, 0u64..300, 0u8..3), 0..2000),
         ) {
             let (mut parts, mut map) = (Parts::default(), BTreeMap::new());
-            for (at, (what, hash, key)) in steps.into_iter().enumerate() {
+            for (at, (action, hash, key)) in steps.into_iter().enumerate() {
                 // A few hashes have many keys.
                 let (hash, key) = if hash < 4 { (hash, [key, at as u8]) } else { (hash, [key, 0]) };
-                if what == 0 {
-                    let gone = parts.remove(hash, &key).map(|gone| gone.hash);
-                    prop_assert_eq!(gone, map.remove(&(hash, key)));
+                if action == 0 {
+                    let removed = parts.remove(hash, &key).map(|removed| removed.hash);
+                    prop_assert_eq!(removed, map.remove(&(hash, key)));
                 } else {
                     parts.entry(hash, &key).hash = at as u64;
                     map.insert((hash, key), at as u64);
@@ -253,9 +253,9 @@ mod tests {
         parts.entry(500, b"x").hash = 1;
         assert_eq!(copy.get(500, b"x").map(|entry| entry.hash), Some(0));
         let mut both = parts.all.iter().zip(&copy.all);
-        let apart = both
+        let unshared = both
             .by_ref()
             .filter(|(one, other)| !Arc::ptr_eq(&one.pairs, &other.pairs));
-        assert_eq!(apart.count(), 1);
+        assert_eq!(unshared.count(), 1);
     }
 }

@@ -69,8 +69,8 @@ impl Filed {
             self.base.segment,
             self.base.group,
         ];
-        for (room, number) in out[8..48].chunks_exact_mut(8).zip(numbers) {
-            room.copy_from_slice(&number.to_le_bytes());
+        for (field, number) in out[8..48].chunks_exact_mut(8).zip(numbers) {
+            field.copy_from_slice(&number.to_le_bytes());
         }
         identity.put(&mut out);
         sector::seal(&mut out);
@@ -270,12 +270,12 @@ impl Archive {
         &mut self,
         now: Now,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Archived> {
         let work = self.work.as_mut()?;
-        match work.script.as_mut()?.on_disk(op, ended, disk)? {
+        match work.script.as_mut()?.on_disk(op, result, disk)? {
             Progress::Step(_) => return None,
             Progress::Failed(_) => {
                 self.abandon(disk, probe);
@@ -321,10 +321,10 @@ impl Archive {
     /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
         let writes = self.work.as_ref().and_then(|work| work.script.as_ref());
-        let made = writes.map(|_| self.number - 1).into_iter();
+        let writing = writes.map(|_| self.number - 1).into_iter();
         let kept = self.kept.iter().map(|kept| kept.number);
-        let half_made = made.clone().map(|number| name(NEW, number));
-        kept.chain(made).map(file).chain(half_made)
+        let temporary = writing.clone().map(|number| name(NEW, number));
+        kept.chain(writing).map(file).chain(temporary)
     }
 
     /// Returns where replay starts after the oldest snapshot.
@@ -348,8 +348,8 @@ impl Archive {
     /// Cancels a snapshot that reaches beyond `slot` and awaits a retry. Returns whether there was
     /// one.
     pub(crate) fn cancel_failed_above(&mut self, slot: Slot) -> bool {
-        let is_it = |work: &mut Work| work.script.is_none() && work.filed.snapshot.below > slot;
-        self.work.take_if(is_it).is_some()
+        let is_failed = |work: &mut Work| work.script.is_none() && work.filed.snapshot.below > slot;
+        self.work.take_if(is_failed).is_some()
     }
 
     /// Removes all snapshots but the newest, and returns where replay starts after that one.

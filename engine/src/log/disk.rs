@@ -41,10 +41,13 @@ impl<'a> Disk<'a> {
     }
 
     /// Submits an operation and returns its id.
-    pub(crate) fn submit(&mut self, what: DiskOp) -> OpId {
+    pub(crate) fn submit(&mut self, operation: DiskOp) -> OpId {
         self.ops.last += 1;
         let op = OpId(self.ops.last);
-        self.out.push(Output::Disk { op, what });
+        self.out.push(Output::Disk {
+            op,
+            what: operation,
+        });
         op
     }
 
@@ -71,11 +74,11 @@ impl<'a> Disk<'a> {
     }
 
     /// Updates the pending removals. Must be called for every completion.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended) {
+    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &Ended) {
         let removing = &mut self.ops.removing;
         if let Some(at) = removing.iter().position(|(running, _)| *running == op) {
             let (_, file) = removing.swap_remove(at);
-            if !is_gone(ended) {
+            if !is_gone(result) {
                 self.ops.left.push(file);
                 if self.ops.backoff.until().is_none() {
                     self.ops.backoff.wait(now);
@@ -84,8 +87,8 @@ impl<'a> Disk<'a> {
                 self.ops.backoff.reset();
             }
         }
-        let over = |given_up: &(OpId, FileName)| given_up.0 == op;
-        while let Some(at) = self.ops.given_up.iter().position(over) {
+        let is_unblocked = |given_up: &(OpId, FileName)| given_up.0 == op;
+        while let Some(at) = self.ops.given_up.iter().position(is_unblocked) {
             let (_, file) = self.ops.given_up.remove(at);
             self.remove(file);
         }
@@ -101,8 +104,8 @@ impl<'a> Disk<'a> {
 }
 
 /// Whether a removal with this result leaves the file absent.
-const fn is_gone(ended: &Ended) -> bool {
-    matches!(ended, Ok(_) | Err(DiskError::NotFound))
+const fn is_gone(result: &Ended) -> bool {
+    matches!(result, Ok(_) | Err(DiskError::NotFound))
 }
 
 /// The result of a disk operation.
@@ -146,13 +149,13 @@ impl Script {
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
     ) -> Option<Progress> {
         self.op.take_if(|running| *running == op)?;
         let at = self.at;
-        let removed = matches!(self.ops[at], DiskOp::Remove(_)) && is_gone(ended);
-        if ended.is_err() && !removed {
+        let removed = matches!(self.ops[at], DiskOp::Remove(_)) && is_gone(result);
+        if result.is_err() && !removed {
             return Some(Progress::Failed(at));
         }
         self.at += 1;
@@ -171,7 +174,7 @@ mod tests {
     use crate::log::segment::log_name;
 
     /// Returns the files whose removal is pending.
-    fn doomed(ops: &Ops) -> Vec<FileName> {
+    fn pending_removals(ops: &Ops) -> Vec<FileName> {
         let removing = ops.removing.iter().map(|(_, file)| *file);
         let given_up = ops.given_up.iter().map(|(_, file)| *file);
         let all = removing.chain(given_up).chain(ops.left.iter().copied());
@@ -196,12 +199,12 @@ mod tests {
         let mut disk = Disk::new(&mut ops, &mut out);
         disk.remove(log_name(1));
         disk.on_disk(Mono(5), OpId(1), &Err(DiskError::Io));
-        assert_eq!(doomed(&ops), [log_name(1)]);
+        assert_eq!(pending_removals(&ops), [log_name(1)]);
         let later = ops.deadline().expect("a retry is scheduled");
         let mut disk = Disk::new(&mut ops, &mut out);
         disk.on_deadline(later);
         disk.on_disk(later, OpId(2), &Err(DiskError::NotFound));
-        assert_eq!((doomed(&ops), ops.deadline()), (vec![], None));
+        assert_eq!((pending_removals(&ops), ops.deadline()), (vec![], None));
         assert_eq!(removed(&out), [log_name(1); 2]);
     }
 
@@ -213,7 +216,7 @@ mod tests {
         let files = [log_name(1), log_name(2)];
         disk.give_up(&script, files);
         assert_eq!(removed(&out), []);
-        assert_eq!(doomed(&ops), files);
+        assert_eq!(pending_removals(&ops), files);
         Disk::new(&mut ops, &mut out).on_disk(Mono(0), OpId(1), &Ok(DiskOk::Done));
         assert_eq!(removed(&out), files);
     }

@@ -106,12 +106,12 @@ impl Fetched {
     pub(crate) fn on_disk(
         &mut self,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
     ) -> Option<(Name, Vec<u8>)> {
         match self.file.as_mut()? {
             (number, File::Old(read, running)) if *running == op => {
-                if let Ok(DiskOk::Data(bytes)) = ended {
+                if let Ok(DiskOk::Data(bytes)) = result {
                     read.extend_from_slice(bytes);
                     if bytes.len() == PIECE as usize {
                         *running = disk.submit(piece(*number, read.len()));
@@ -128,7 +128,7 @@ impl Fetched {
                 self.remove(disk);
             }
             (_, File::Old(..)) => {}
-            (_, File::New(growing)) => match growing.script.as_mut()?.on_disk(op, ended, disk)? {
+            (_, File::New(growing)) => match growing.script.as_mut()?.on_disk(op, result, disk)? {
                 Progress::Step(_) => {}
                 Progress::Failed(_) => self.remove(disk),
                 Progress::Done => {
@@ -179,8 +179,8 @@ impl Fetched {
         let written = [write(file, growing.sector, data), DiskOp::Sync(file)];
         growing.sector += sectors;
         let ops = if is_new {
-            let made = std::iter::once(DiskOp::Create(file));
-            made.chain(written).chain([DiskOp::SyncDir]).collect()
+            let create = std::iter::once(DiskOp::Create(file));
+            create.chain(written).chain([DiskOp::SyncDir]).collect()
         } else {
             written.to_vec()
         };
@@ -208,8 +208,8 @@ impl Growing {
             out.resize(SECTOR, 0);
             out[4..8].copy_from_slice(sector::PART);
             let numbers = [self.of.below.0, self.of.length, self.of.sum.into()];
-            for (room, number) in out[16..40].chunks_exact_mut(8).zip(numbers) {
-                room.copy_from_slice(&number.to_le_bytes());
+            for (field, number) in out[16..40].chunks_exact_mut(8).zip(numbers) {
+                field.copy_from_slice(&number.to_le_bytes());
             }
             identity.put(&mut out);
             sector::seal(&mut out);
@@ -314,11 +314,11 @@ mod tests {
                 let Output::Disk { op, what } = self.out.remove(0) else {
                     panic!("expected only disk operations");
                 };
-                let ended = self.files.run(&what);
+                let result = self.files.run(&what);
                 let mut disk = Disk::new(&mut self.ops, &mut self.out);
-                disk.on_disk(Mono(0), op, &ended);
-                let told = self.fetched.on_disk(op, &ended, &mut disk);
-                found = found.or(told.map(|(of, bytes)| {
+                disk.on_disk(Mono(0), op, &result);
+                let event = self.fetched.on_disk(op, &result, &mut disk);
+                found = found.or(event.map(|(of, bytes)| {
                     assert_eq!(of, NAME);
                     bytes
                 }));

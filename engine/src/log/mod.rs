@@ -223,7 +223,7 @@
 //!
 //! A snapshot's header names the first segment that holds an accept or a learned value for a slot
 //! beyond the snapshot. A segment is skipped if all such records in it have been copied to later
-//! segments (`replica::rewrite`).
+//! segments.
 //!
 //! When a snapshot becomes durable, the two newest snapshots are kept, and the segments before the
 //! start of the older one are removed. With only one snapshot, no segment is removed. If corruption

@@ -249,11 +249,11 @@ impl Keeper {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> bool {
-        let is_it = self.is_idle() && self.copy.writes == writes && self.pair.contains(&file);
-        if is_it {
+        let is_current = self.is_idle() && self.copy.writes == writes && self.pair.contains(&file);
+        if is_current {
             self.renew(disk, probe);
         }
-        is_it
+        is_current
     }
 
     /// Handles a completion, and returns the promise if it has become durable. Ignores the
@@ -262,17 +262,17 @@ impl Keeper {
         &mut self,
         now: Now,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Kept> {
         match &mut self.work {
-            Work::Raising(script) => match script.on_disk(op, ended, disk)? {
+            Work::Raising(script) => match script.on_disk(op, result, disk)? {
                 Progress::Step(step) => return injected::promise_before_fsync(self, step, probe),
                 Progress::Done => return self.settle(disk, probe),
                 Progress::Failed(_) => self.renew(disk, probe),
             },
-            Work::Renewing(script) => match script.on_disk(op, ended, disk)? {
+            Work::Renewing(script) => match script.on_disk(op, result, disk)? {
                 Progress::Step(_) => (),
                 Progress::Done => {
                     self.litter.clear();
@@ -283,7 +283,7 @@ impl Keeper {
                     self.backoff.wait(now.mono);
                 }
             },
-            Work::Clearing(script) => match script.on_disk(op, ended, disk)? {
+            Work::Clearing(script) => match script.on_disk(op, result, disk)? {
                 Progress::Step(_) => (),
                 Progress::Done => {
                     self.old = self.pair.to_vec();
@@ -319,14 +319,14 @@ impl Keeper {
         matches!(self.work, Work::Nothing)
     }
 
-    /// Asserts the invariants that hold between steps. `begun` is the first group of the last
+    /// Asserts the invariants that hold between steps. `first_group` is the first group of the last
     /// segment that has a synced group; the copies must record at least that group.
-    pub(crate) fn holds_together<P: Probe>(&self, begun: u64, probe: &P) {
-        let waits = matches!(self.work, Work::AwaitingRenewal | Work::AwaitingClearing);
+    pub(crate) fn holds_together<P: Probe>(&self, first_group: u64, probe: &P) {
+        let is_backing_off = matches!(self.work, Work::AwaitingRenewal | Work::AwaitingClearing);
         contract!(
             probe,
             APromiseIsTriedAgain,
-            !waits || self.backoff.until().is_some(),
+            !is_backing_off || self.backoff.until().is_some(),
             "a write of the promise failed, but no retry is scheduled"
         );
         contract!(
@@ -339,8 +339,8 @@ impl Keeper {
         contract!(
             probe,
             TheLastSegmentIsMissed,
-            self.synced.group >= begun,
-            "the last segment starts at group {begun}, but the promise records only group {}",
+            self.synced.group >= first_group,
+            "the last segment starts at group {first_group}, but the promise records only group {}",
             self.synced.group
         );
     }
@@ -424,9 +424,9 @@ impl Keeper {
     /// Notes the files that a failure at step `at` left behind, for the next attempt to remove. The
     /// older pairs must stay until a new pair is durable.
     fn on_renewal_failed(&mut self, at: usize) {
-        let littered = self.litter.len();
-        self.litter.drain(..at.min(littered));
-        if at >= littered {
+        let leftover_count = self.litter.len();
+        self.litter.drain(..at.min(leftover_count));
+        if at >= leftover_count {
             self.litter.extend(self.pair);
         }
         self.work = Work::AwaitingRenewal;
@@ -517,9 +517,9 @@ mod tests {
             };
             let mut disk = Disk::new(&mut ops, &mut out);
             let done = Ok(DiskOk::Done);
-            let told = keeper.on_disk(now, op, &done, &mut disk, &mut probe);
-            kept.extend(told.map(|Kept(ballot)| ballot.round));
-            if told == Some(Kept(COPY.promised)) {
+            let event = keeper.on_disk(now, op, &done, &mut disk, &mut probe);
+            kept.extend(event.map(|Kept(ballot)| ballot.round));
+            if event == Some(Kept(COPY.promised)) {
                 for round in [6, 7] {
                     let ballot = Ballot {
                         round,

@@ -1,5 +1,5 @@
-//! Reads a node's files at boot, several at a time and with retries. The `verdict` module evaluates
-//! their content.
+//! Reads a node's files at boot, several at a time and with retries. [`Recovery::conclude`] then
+//! evaluates their content.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -71,7 +71,7 @@ pub(crate) struct Found {
 
 impl Found {
     /// Whether the directory must be synced before this boot writes or removes anything. The
-    /// `spent` files are obsolete only because other files exist, and a repair is complete only
+    /// superseded files are obsolete only because other files exist, and a repair is complete only
     /// because its snapshot exists, so those names must be durable.
     pub(crate) fn needs_durable_names(&self) -> bool {
         let is_new_log = self.log.synced >= self.copy.synced.group + UNHEARD_OF;
@@ -182,7 +182,7 @@ impl Recovery {
         &mut self,
         now: Now,
         op: OpId,
-        ended: Ended,
+        result: Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Result<Found, Halt>> {
@@ -190,12 +190,13 @@ impl Recovery {
             return Some(Err(Halt::TwoValuesChosen(slot)));
         }
         if let Some(trial) = &mut self.trial {
-            match trial.on_disk(op, &ended, disk)? {
+            match trial.on_disk(op, &result, disk)? {
                 Progress::Step(_) => return None,
                 Progress::Failed(_) => {
                     disk.remove(name("tmp-", self.number - 1));
                     // The next boot needs room for this test.
-                    if let Some(number) = self.reserve.take_if(|_| ended == Err(DiskError::NoSpace))
+                    if let Some(number) =
+                        self.reserve.take_if(|_| result == Err(DiskError::NoSpace))
                     {
                         disk.remove(name(reserve::PREFIX, number));
                     }
@@ -217,7 +218,7 @@ impl Recovery {
             .iter()
             .position(|(running, _)| *running == op)?;
         let (_, job) = self.running.swap_remove(at);
-        let went = match ended {
+        let handled = match result {
             Ok(ok) => {
                 if probe.flip(Bug::GoodReadCancelsRetry, self.failed.is_empty(), true) {
                     self.backoff.reset();
@@ -226,7 +227,7 @@ impl Recovery {
             }
             Err(_) => self.again(now, job),
         };
-        if let Err(halt) = went {
+        if let Err(halt) = handled {
             return Some(Err(halt));
         }
         self.submit(disk);
@@ -263,9 +264,9 @@ impl Recovery {
     fn try_disk(&mut self, disk: &mut Disk<'_>) {
         let file = name("tmp-", self.number);
         self.number += 1;
-        let mut known = self.promises.clone();
-        known.retain(|promise| !self.unreadable.contains(promise));
-        let known = known.into_iter().map(|file| DiskOp::Read {
+        let mut readable = self.promises.clone();
+        readable.retain(|promise| !self.unreadable.contains(promise));
+        let readable = readable.into_iter().map(|file| DiskOp::Read {
             file,
             offset: 0,
             length: SECTOR as u32,
@@ -277,7 +278,7 @@ impl Recovery {
             DiskOp::Sync(file),
             DiskOp::Remove(file),
         ];
-        self.trial = Some(Script::start(known.chain(ops).collect(), disk));
+        self.trial = Some(Script::start(readable.chain(ops).collect(), disk));
     }
 
     /// Retries the failed reads if their backoff has expired.
@@ -359,8 +360,8 @@ impl Recovery {
         }
     }
 
-    fn take(&mut self, what: What, ok: DiskOk, disk: &mut Disk<'_>) -> Result<(), Halt> {
-        match (what, ok) {
+    fn take(&mut self, target: What, ok: DiskOk, disk: &mut Disk<'_>) -> Result<(), Halt> {
+        match (target, ok) {
             (What::List, DiskOk::Names(names)) => {
                 for name in names {
                     self.name(name, disk);

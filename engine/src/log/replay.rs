@@ -235,19 +235,19 @@ fn open<'a, P: Probe>(
     probe: &mut P,
 ) -> Result<Vec<Segment<'a>>, Halt> {
     let newest_first = segments.iter().rev();
-    let headed = newest_first.map(|(number, bytes)| {
+    let with_headers = newest_first.map(|(number, bytes)| {
         let header = header(identity, *number, bytes)?;
         Ok((header, &**bytes))
     });
-    Ok(behind(headed.collect::<Result<_, _>>()?, probe))
+    Ok(behind(with_headers.collect::<Result<_, _>>()?, probe))
 }
 
 /// Decodes the sectors of segments that are given newest first, and returns the segments oldest
 /// first.
-fn behind<'a, P: Probe>(headed: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<Segment<'a>> {
-    let mut opened = Vec::with_capacity(headed.len());
+fn behind<'a, P: Probe>(with_headers: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<Segment<'a>> {
+    let mut opened = Vec::with_capacity(with_headers.len());
     let mut limit = NO_CUT;
-    for (header, bytes) in headed {
+    for (header, bytes) in with_headers {
         opened.push(Segment {
             header,
             limit,
@@ -419,7 +419,7 @@ impl Walk {
     /// complete at sector `start`.
     fn tail(&mut self, segment: &Segment<'_>, start: usize) -> Result<(), Corruption> {
         let number = segment.header.number;
-        let (mut part, mut stray) = (false, false);
+        let (mut is_partial, mut has_stray) = (false, false);
         for at in start..segment.end() {
             match segment.sector(at) {
                 Sector::Zero => (),
@@ -427,18 +427,18 @@ impl Walk {
                 Sector::Sound(head, _)
                     if head.group == self.next && at == start + usize::from(head.index) =>
                 {
-                    part = true
+                    is_partial = true
                 }
-                Sector::Sound(..) => stray = true,
+                Sector::Sound(..) => has_stray = true,
             }
         }
-        if stray
-            || (part && (self.next <= self.watermark || self.torn))
-            || (part && !self.above.is_empty())
+        if has_stray
+            || (is_partial && (self.next <= self.watermark || self.torn))
+            || (is_partial && !self.above.is_empty())
         {
             return Err(CorruptionKind::MissingGroup.at(number, index(start)));
         }
-        self.torn |= part;
+        self.torn |= is_partial;
         self.missing = (number, index(start));
         Ok(())
     }

@@ -91,11 +91,11 @@ impl Reserve {
     }
 
     /// Handles a completion. Ignores the operations of other components.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended, disk: &mut Disk<'_>) {
+    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &Ended, disk: &mut Disk<'_>) {
         if self.running.take_if(|running| *running == op).is_none() {
             return;
         }
-        match (self.step, ended) {
+        match (self.step, result) {
             // An earlier `Create` that reported an error may have taken effect.
             (Step::Create, Ok(_) | Err(DiskError::Exists)) => self.step = Step::Write,
             (Step::Measure, Ok(DiskOk::Length(length))) => {

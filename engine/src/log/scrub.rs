@@ -89,18 +89,19 @@ impl Scrubber {
         );
     }
 
-    /// Submits the next read if it is due. At the start of a round, `all` supplies the files.
+    /// Submits the next read if it is due. At the start of a round, `list_files` supplies the
+    /// files.
     pub(crate) fn on_deadline(
         &mut self,
         now: Mono,
-        all: impl FnOnce() -> Vec<Cold>,
+        list_files: impl FnOnce() -> Vec<Cold>,
         disk: &mut Disk<'_>,
     ) {
         if self.next.take_if(|next| *next <= now).is_none() {
             return;
         }
         if self.left.is_empty() {
-            self.left = all();
+            self.left = list_files();
         }
         match self.left.last() {
             Some(cold) => {
@@ -117,28 +118,28 @@ impl Scrubber {
 
     /// Handles a completion, and returns the file if it is corrupt, missing or unreadable. Ignores
     /// the operations of other components.
-    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, ended: &Ended) -> Option<Cold> {
+    pub(crate) fn on_disk(&mut self, now: Mono, op: OpId, result: &Ended) -> Option<Cold> {
         self.reading.take_if(|reading| *reading == op)?;
         self.wait(now);
         let cold = self.left.last()?;
         let mut walk = self.walk;
-        let seen = match ended {
+        let status = match result {
             Ok(DiskOk::Data(bytes)) => walk.read(cold, bytes, self.piece),
             _ => Seen::Damaged,
         };
         // A sector that is being written may be invalid for a moment, so retry. A missing file
         // stays missing, and the caller decides whether it was still needed.
-        let is_gone = *ended == Err(DiskError::NotFound);
-        if seen == Seen::Damaged && !is_gone && self.failures + 1 < ATTEMPTS {
+        let is_missing = *result == Err(DiskError::NotFound);
+        if status == Seen::Damaged && !is_missing && self.failures + 1 < ATTEMPTS {
             self.failures += 1;
             return None;
         }
         (self.walk, self.failures) = (walk, 0);
-        if seen == Seen::Part {
+        if status == Seen::Part {
             return None;
         }
         self.walk = Walk::default();
-        self.left.pop().filter(|_| seen == Seen::Damaged)
+        self.left.pop().filter(|_| status == Seen::Damaged)
     }
 }
 
@@ -150,13 +151,17 @@ impl Walk {
             Holds::Snapshot(number, groups) => (*number, archive::PLACE | number, groups),
             Holds::Promise(writes) => {
                 let copy = Copy::read(cold.file, bytes).and_then(Result::ok);
-                let sound = copy.is_some_and(|copy| copy.writes >= *writes);
-                return if sound { Seen::Intact } else { Seen::Damaged };
+                let is_valid = copy.is_some_and(|copy| copy.writes >= *writes);
+                return if is_valid {
+                    Seen::Intact
+                } else {
+                    Seen::Damaged
+                };
             }
         };
         for bytes in bytes.chunks(SECTOR) {
             let group = groups.start + self.groups;
-            let sound = match Sector::read(place, self.sector, bytes) {
+            let is_valid = match Sector::read(place, self.sector, bytes) {
                 _ if self.sector == 0 => number_of(bytes) == Some(number),
                 // Padding is valid only between groups.
                 Sector::Zero => self.index == 0,
@@ -169,7 +174,7 @@ impl Walk {
                 }
                 Sector::Sound(..) | Sector::Bad => false,
             };
-            if !sound {
+            if !is_valid {
                 return Seen::Damaged;
             }
             self.sector += 1;

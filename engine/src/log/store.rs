@@ -1,9 +1,9 @@
 //! [`Store`], the node's single interface to its files.
 //!
-//! A boot first reads the files (`recovery`, `replay`). The store then routes requests and disk
-//! completions to the components that write the log (`writer`), the promise (`promise`), snapshots
-//! (`archive`), a partly received snapshot (`fetched`) and the space reserve (`reserve`), and to
-//! the scrubber (`scrub`). The parent module specifies the formats.
+//! A boot first reads the files with [`Recovery`]. The store then routes requests and disk
+//! completions to the components that write the log ([`Writer`]), the promise ([`Keeper`]),
+//! snapshots ([`Archive`]), a partly received snapshot ([`Fetched`]) and the space reserve
+//! ([`Reserve`]), and to the [`Scrubber`]. The parent module specifies the formats.
 
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
@@ -62,15 +62,15 @@ enum Phase {
         open: Open,
         recovered: Recovered,
         /// Files to remove once the new segment and promise pair are durable.
-        litter: Vec<FileName>,
+        obsolete: Vec<FileName>,
         /// The number of the `part-` file, if there is one.
         part: Option<u64>,
         /// On a full disk, the directory fsync after which the older snapshot can be removed.
         names_sync: Option<OpId>,
         /// Whether the first segment is durable.
-        log: bool,
+        is_log_durable: bool,
         /// Whether the promise pair is durable.
-        promise: bool,
+        is_promise_durable: bool,
     },
     Ready(Open),
     Stopped,
@@ -148,13 +148,13 @@ impl Store {
         &mut self,
         now: Now,
         op: OpId,
-        ended: Ended,
+        result: Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
-        disk.on_disk(now.mono, op, &ended);
+        disk.on_disk(now.mono, op, &result);
         match &mut self.phase {
-            Phase::Reading(recovery) => match recovery.on_disk(now, op, ended, disk, probe)? {
+            Phase::Reading(recovery) => match recovery.on_disk(now, op, result, disk, probe)? {
                 Ok(found) if !found.needs_durable_names() => {
                     self.open(found, disk, probe);
                     None
@@ -174,7 +174,7 @@ impl Store {
                 }
             },
             Phase::Settling { sync, backoff, .. } => {
-                match ended {
+                match result {
                     _ if *sync != op => {}
                     Ok(_) => self.settle(disk, probe),
                     Err(_) => backoff.wait(now.mono),
@@ -185,12 +185,12 @@ impl Store {
                 open,
                 part,
                 names_sync,
-                log,
-                promise,
-                litter,
+                is_log_durable,
+                is_promise_durable,
+                obsolete,
                 ..
             } => {
-                if ended == Err(DiskError::NoSpace) {
+                if result == Err(DiskError::NoSpace) {
                     if let Some(part) = part.take() {
                         disk.remove(name(fetched::PREFIX, part));
                     }
@@ -200,23 +200,23 @@ impl Store {
                     }
                     names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
                 }
-                if names_sync.take_if(|sync| *sync == op).is_some() && ended.is_ok() {
+                if names_sync.take_if(|sync| *sync == op).is_some() && result.is_ok() {
                     open.keep_newest_snapshot_only(disk);
                     // The cuts in later segments stay necessary until the new segment is durable.
                     let first = open.archive.newest().1.segment;
                     let is_unused = |file: &mut FileName| {
                         number_in(*file, "log-").is_none_or(|segment| segment < first)
                     };
-                    litter
+                    obsolete
                         .extract_if(.., is_unused)
                         .for_each(|file| disk.remove(file));
                 }
-                match open.on_disk(now, op, &ended, disk, probe)? {
-                    Told::Promised(_) => *promise = true,
-                    _ => *log = true,
+                match open.on_disk(now, op, &result, disk, probe)? {
+                    Told::Promised(_) => *is_promise_durable = true,
+                    _ => *is_log_durable = true,
                 }
-                let all = *log && *promise;
-                if probe.flip(Bug::ReadyBeforeLogReopens, all, *promise) {
+                let is_ready = *is_log_durable && *is_promise_durable;
+                if probe.flip(Bug::ReadyBeforeLogReopens, is_ready, *is_promise_durable) {
                     contract!(
                         probe,
                         NothingIsPendingOnceReady,
@@ -229,17 +229,17 @@ impl Store {
                 }
             }
             Phase::Ready(open) => {
-                if ended == Err(DiskError::NoSpace) {
+                if result == Err(DiskError::NoSpace) {
                     // The next `poll` decides whether the log or a snapshot gets the released
                     // space.
                     open.writer.pause();
                 }
-                let told = open.on_disk(now, op, &ended, disk, probe);
-                if let Some(Told::Halt(_)) = told {
+                let event = open.on_disk(now, op, &result, disk, probe);
+                if let Some(Told::Halt(_)) = event {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
                     self.unsupported = reread.and_then(|reread| reread.unsupported());
                 }
-                told
+                event
             }
             Phase::Stopped => None,
         }
@@ -545,11 +545,11 @@ impl Store {
                 repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
             },
             recovered,
-            litter,
+            obsolete: litter,
             part,
             names_sync: None,
-            log: false,
-            promise: false,
+            is_log_durable: false,
+            is_promise_durable: false,
         };
     }
 
@@ -557,14 +557,14 @@ impl Store {
         let Phase::Opening {
             mut open,
             recovered,
-            litter,
+            obsolete,
             part,
             ..
         } = std::mem::replace(&mut self.phase, Phase::Stopped)
         else {
             return None;
         };
-        for file in litter {
+        for file in obsolete {
             disk.remove(file);
         }
         let durable = recovered.snapshot.as_ref().map(|durable| durable.below);
@@ -608,7 +608,7 @@ mod tests {
     use crate::time::Wall;
 
     /// Checks the invariants of a recovered store before and after `act` modifies it.
-    fn broken(act: impl FnOnce(&mut Open)) {
+    fn check_after(act: impl FnOnce(&mut Open)) {
         let config = Config {
             scrub_interval: Span(1),
             ..Config::new(ClusterId(1), NodeId(0), 3)
@@ -624,31 +624,31 @@ mod tests {
             let Output::Disk { op, what } = out.remove(0) else {
                 panic!("expected only disk operations");
             };
-            let ended = files.run(&what);
+            let result = files.run(&what);
             let mut disk = Disk::new(&mut ops, &mut out);
-            store.on_disk(now, op, ended, &mut disk, &mut probe);
+            store.on_disk(now, op, result, &mut disk, &mut probe);
         }
-        let looked = |store: &Store| {
+        let check = |store: &Store| {
             store.holds_together(&probe);
             store.wakes_in_time(now.mono, &probe);
         };
-        looked(&store);
+        check(&store);
         if let Phase::Ready(open) = &mut store.phase {
             act(open);
         }
-        looked(&store);
+        check(&store);
     }
 
     #[test]
     #[should_panic(expected = "contract DisksAreTriedAgainSoon")]
     fn distant_storage_timer_fails_an_assertion() {
-        broken(|open| open.scrubber.wait(Mono(1 << 60)));
+        check_after(|open| open.scrubber.wait(Mono(1 << 60)));
     }
 
     #[test]
     #[should_panic(expected = "contract WhatIsDamagedDoesNotCount")]
     fn retaining_a_corrupt_snapshot_fails_an_assertion() {
-        broken(|open| {
+        check_after(|open| {
             let filed = Filed {
                 number: 7,
                 base: Base::default(),
@@ -662,7 +662,7 @@ mod tests {
 
     #[test]
     fn full_disk_removes_the_partly_received_snapshot() {
-        broken(|open| {
+        check_after(|open| {
             let of = Name {
                 below: Slot(9),
                 length: 100,
@@ -673,8 +673,8 @@ mod tests {
             let mut disk = Disk::new(&mut ops, &mut out);
             open.fetched.keep(&Part { of, at, bytes }, &mut disk);
             assert!(open.fetched.file().is_some());
-            let (now, ended) = (Now::default(), Err(DiskError::NoSpace));
-            open.on_disk(now, OpId(99), &ended, &mut disk, &mut Full::default());
+            let (now, result) = (Now::default(), Err(DiskError::NoSpace));
+            open.on_disk(now, OpId(99), &result, &mut disk, &mut Full::default());
             assert_eq!(open.fetched.file(), None);
         });
     }

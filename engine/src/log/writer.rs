@@ -74,7 +74,7 @@ pub(crate) struct Writer {
     active: Option<Place>,
     /// A prepared segment that is not in use yet.
     spare: Option<Place>,
-    /// The segment being prepared: for `rescue` if that is set, and otherwise as the spare.
+    /// The segment being prepared: for `Self::rescue` if that is set, and otherwise as the spare.
     making: Option<Making>,
     rescue: Option<Rescue>,
     backoff: Backoff,
@@ -83,7 +83,7 @@ pub(crate) struct Writer {
     /// The first group that exists only in the active segment. It is `u64::MAX` once
     /// [`Self::has_begun_another`] has reported that group as synced.
     sole: u64,
-    /// Whether a segment got its first synced group in a way that `sole` does not show, and
+    /// Whether a segment got its first synced group in a way that `Self::sole` does not show, and
     /// [`Self::has_begun_another`] has yet to report it.
     untold: bool,
     /// Whether boots and I/O errors have started so many segments that a snapshot is due. The store
@@ -207,11 +207,11 @@ impl Writer {
     /// Returns whether a segment got its first synced group since the last call. The promise must
     /// then record the new end of the log, or the loss of that segment would go undetected.
     pub(crate) const fn has_begun_another(&mut self) -> bool {
-        let begun = self.synced >= self.sole;
-        if begun {
+        let is_synced = self.synced >= self.sole;
+        if is_synced {
             self.sole = u64::MAX;
         }
-        std::mem::replace(&mut self.untold, false) || begun
+        std::mem::replace(&mut self.untold, false) || is_synced
     }
 
     /// Queues a record. [`pump`](Self::pump) starts the write.
@@ -222,14 +222,16 @@ impl Writer {
     /// Notes that the next records supersede the records for their slots in all segments before the
     /// current one.
     pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
-        let present = self.extents.last().map(|extent| extent.base.segment);
-        self.rewritten = present.map(|segment| (rewritten, segment));
+        let current = self.extents.last().map(|extent| extent.base.segment);
+        self.rewritten = current.map(|segment| (rewritten, segment));
     }
 
     /// Completes a rewrite if its last record is at or below `durable`. The earlier segments are
     /// then no longer needed for the rewritten slots.
     pub(crate) fn let_go(&mut self, durable: Lsn) {
-        let done = self.rewritten.take_if(|(some, _)| some.last <= durable);
+        let done = self
+            .rewritten
+            .take_if(|(rewrite, _)| rewrite.last <= durable);
         if let Some((Rewritten { from, .. }, segment)) = done {
             let extents = self.extents.iter_mut();
             for extent in extents.take_while(|extent| extent.base.segment < segment) {
@@ -253,10 +255,10 @@ impl Writer {
 
     /// Removes all segments below `segment`.
     pub(crate) fn forget(&mut self, segment: u64, disk: &mut Disk<'_>) {
-        let gone = self
+        let obsolete = self
             .extents
             .partition_point(|extent| extent.base.segment < segment);
-        for extent in self.extents.drain(..gone) {
+        for extent in self.extents.drain(..obsolete) {
             disk.remove(log_name(extent.base.segment));
         }
     }
@@ -336,18 +338,18 @@ impl Writer {
         &mut self,
         now: Now,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Wrote> {
         if let Some(flight) = self.flight.as_ref().filter(|flight| flight.op == op) {
             return if flight.syncing {
-                self.on_synced(ended.is_ok(), disk, probe)
+                self.on_synced(result.is_ok(), disk, probe)
             } else {
-                self.on_written(ended.is_ok(), disk, probe)
+                self.on_written(result.is_ok(), disk, probe)
             };
         }
-        match self.making.as_mut()?.script.on_disk(op, ended, disk)? {
+        match self.making.as_mut()?.script.on_disk(op, result, disk)? {
             Progress::Step(_) => None,
             Progress::Done => self.on_made(disk, probe),
             Progress::Failed(step) => {
@@ -383,9 +385,9 @@ impl Writer {
             .iter()
             .map(|record| record::encoded_len(record) + size_of::<Record>())
             .sum();
-        let flying = self.flight.as_ref().map_or(0, |flight| flight.data.len());
+        let in_flight = self.flight.as_ref().map_or(0, |flight| flight.data.len());
         (queued
-            + flying
+            + in_flight
             + self
                 .rescue
                 .as_ref()
@@ -405,8 +407,8 @@ impl Writer {
             self.go_on_in(place);
             return Some(place);
         }
-        if let Some(short) = spare {
-            disk.remove(short.file);
+        if let Some(too_small) = spare {
+            disk.remove(too_small.file);
         }
         self.prepare_spare(disk, probe);
         None
@@ -458,11 +460,11 @@ impl Writer {
 
     fn on_written<P: Probe>(
         &mut self,
-        well: bool,
+        succeeded: bool,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Wrote> {
-        if !well {
+        if !succeeded {
             self.fail(disk, probe);
             return None;
         }
@@ -474,12 +476,12 @@ impl Writer {
 
     fn on_synced<P: Probe>(
         &mut self,
-        well: bool,
+        succeeded: bool,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Wrote> {
         let flight = self.flight.as_mut()?;
-        if !probe.flip(Bug::FsyncErrorIgnored, well, true) {
+        if !probe.flip(Bug::FsyncErrorIgnored, succeeded, true) {
             if !injected::mishandle_failed_fsync(self, disk, probe) {
                 self.fail(disk, probe);
             }

@@ -450,9 +450,9 @@ fn accepted_with_unsorted_slots_is_dropped() {
 /// fail one.
 fn refuses(host: &mut Host<Full>, from: u8, message: &Message) -> u64 {
     let strict = std::mem::replace(host.node.probe_mut(), Full::without_contracts(None));
-    let incredible = hears(host, from, message);
+    let dropped = hears(host, from, message);
     *host.node.probe_mut() = strict;
-    incredible
+    dropped
 }
 
 #[test]
@@ -464,7 +464,7 @@ fn message_with_another_nodes_ballot_is_dropped() {
         node: NodeId(node),
     };
     let (slot, value) = (Slot(0), Value(b"x"[..].into()));
-    let said = |ballot| {
+    let requests_at = |ballot| {
         [
             Message::Canvass { ballot },
             Message::Prepare { ballot, from: slot },
@@ -483,12 +483,12 @@ fn message_with_another_nodes_ballot_is_dropped() {
             Message::Resign { ballot },
         ]
     };
-    for (nth, message) in (1..).zip(said(ballot(2))) {
+    for (nth, message) in (1..).zip(requests_at(ballot(2))) {
         assert_eq!(refuses(&mut host, 0, &message), nth, "{message:?}");
     }
     assert!(host.node.deadline() > Some(host.now.mono));
     assert!(host.under_way.is_empty() && host.sent.is_empty());
-    for message in said(ballot(0)) {
+    for message in requests_at(ballot(0)) {
         assert_eq!(hears(&mut host, 0, &message), 5, "{message:?}");
     }
     let answers = |ballot| {

@@ -26,11 +26,11 @@ impl Recovery {
         let mut found = match files.clone().whole(copy, probe) {
             // An intact record of a newer version is not corruption, and a repair would destroy it.
             Err(_) if self.unsupported().is_some() => return Err(Halt::Foreign),
-            Err(why @ (Halt::LogDamaged { .. } | Halt::SnapshotLost)) => {
+            Err(cause @ (Halt::LogDamaged { .. } | Halt::SnapshotLost)) => {
                 if self.identity.others_elect() {
-                    files.lost(copy, why, probe)
+                    files.lost(copy, cause, probe)
                 } else if self.unread.is_empty() {
-                    return Err(why);
+                    return Err(cause);
                 } else {
                     return Err(Halt::Unreadable);
                 }
@@ -64,8 +64,8 @@ impl Recovery {
     /// and the whole disk may be failing.
     fn ruin_unread_snapshots(&mut self) -> Result<(), Halt> {
         let newest = self.snapshots.last_key_value().map(|(number, _)| *number);
-        for what in &self.unread {
-            if let What::Snapshot(number, _) = what {
+        for target in &self.unread {
+            if let What::Snapshot(number, _) = target {
                 if !self.is_damage() && Some(*number) > newest {
                     return Err(Halt::Unreadable);
                 }
@@ -76,7 +76,7 @@ impl Recovery {
     }
 
     /// Returns the starting point of a repair: the newest intact snapshot and the salvaged records.
-    fn lost<P: Probe>(self, copy: Copy, why: Halt, probe: &mut P) -> Found {
+    fn lost<P: Probe>(self, copy: Copy, cause: Halt, probe: &mut P) -> Found {
         let logs = self.segments.keys().copied().chain(self.unread_segments());
         let snapshots = self.snapshots.keys();
         let mut ruins: Vec<_> = logs.map(log_name).collect();
@@ -86,14 +86,14 @@ impl Recovery {
         let base = newest.map(|newest| newest.base);
         let highest = highest_group(&self.segments).max(copy.synced.group);
         let highest = highest.max(base.unwrap_or_default().group);
-        let left = self.salvage(base, copy.synced.group, probe);
+        let salvaged = self.salvage(base, copy.synced.group, probe);
         Found {
             copy,
-            lost: Some(why),
-            lost_is_chosen: left.is_some(),
+            lost: Some(cause),
+            lost_is_chosen: salvaged.is_some(),
             reread: None,
             log: Replayed {
-                records: left.unwrap_or_default(),
+                records: salvaged.unwrap_or_default(),
                 ..Replayed::nothing_above(highest)
             },
             snapshots: newest.cloned().into_iter().collect(),
@@ -148,9 +148,9 @@ impl Recovery {
         if unread.any(|segment| segment >= base.segment) || !self.ruined.is_empty() {
             return None;
         }
-        let behind = self.segments.range(base.segment..);
-        let behind: Vec<_> = behind.map(|(of, bytes)| (*of, bytes.clone())).collect();
-        salvage(self.identity, &behind, base, known, probe)
+        let needed = self.segments.range(base.segment..);
+        let needed: Vec<_> = needed.map(|(of, bytes)| (*of, bytes.clone())).collect();
+        salvage(self.identity, &needed, base, known, probe)
     }
 
     /// Replays the log from the newest intact snapshot, and selects the files to remove. Fails if
@@ -183,20 +183,22 @@ impl Recovery {
         // Earlier segments that the older snapshot needs stay until that snapshot is removed.
         let needed = archive::needed_from(snapshots.iter().map(|filed| filed.base));
         let older = self.segments.split_off(&needed.segment);
-        let (perhaps, unneeded): (Vec<_>, Vec<_>) = self
+        let (maybe_needed, unneeded): (Vec<_>, Vec<_>) = self
             .unread_segments()
             .partition(|segment| *segment >= needed.segment && !self.is_damage());
         let older = older.iter().map(|(segment, bytes)| Extent {
             early: Header::read(bytes).is_some_and(|header| header.is_ok_and(|it| it.cuts())),
             ..Extent::of(*segment)
         });
-        let mut older: Vec<_> = older.chain(perhaps.into_iter().map(Extent::of)).collect();
+        let mut older: Vec<_> = older
+            .chain(maybe_needed.into_iter().map(Extent::of))
+            .collect();
         older.sort_unstable_by_key(|extent| extent.base.segment);
         log.extents.splice(0..0, older);
         // Every boot creates a segment, which may never get a synced group. This boot's segment
         // repeats the cuts of such segments, so they can be removed, unless a snapshot names them.
         // A snapshot that seems corrupt may name any segment, and may be readable at the next boot.
-        let all_named = self.ruined.is_empty();
+        let has_all_snapshots = self.ruined.is_empty();
         let newest = newest.map(|newest| name(archive::PREFIX, newest));
         if newest.is_some_and(|newest| self.ruined.iter().any(|ruined| *ruined > newest)) {
             probe.fact(|| Fact::FellBack);
@@ -206,7 +208,8 @@ impl Recovery {
             bases.any(|segment| segment == extent.base.segment)
         };
         let synced = log.synced;
-        let void = |extent: &mut Extent| all_named && extent.base.group > synced && !named(extent);
+        let void =
+            |extent: &mut Extent| has_all_snapshots && extent.base.group > synced && !named(extent);
         let mut spent: Vec<_> = log.extents.extract_if(.., void).collect();
         let last = spent.iter().rposition(|extent| extent.early).unwrap_or(0);
         let needed = spent.split_off(injected::short_lives_pile_up(last, probe));
@@ -240,7 +243,7 @@ impl Recovery {
     }
 
     fn unread_segments(&self) -> impl Iterator<Item = u64> {
-        self.unread.iter().filter_map(|what| match what {
+        self.unread.iter().filter_map(|target| match target {
             What::Segment(number, _) => Some(*number),
             _ => None,
         })

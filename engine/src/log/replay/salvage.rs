@@ -43,36 +43,37 @@ pub(crate) fn salvage<P: Probe>(
             .is_none_or(|(first, _)| *first != base.segment),
         records: Vec::new(),
     };
-    let headed = segments.iter().rev().map(|(number, bytes)| {
+    let with_headers = segments.iter().rev().map(|(number, bytes)| {
         let header = header(identity, *number, bytes).ok();
         let header = header.unwrap_or(Header::unknown(*number));
         (header, &**bytes)
     });
-    let mut opened = behind(headed.collect(), &mut ());
+    let mut opened = behind(with_headers.collect(), &mut ());
     let synced = opened.iter().map(Segment::watermark).max();
     assume_strictest_cuts(&mut opened, base);
     let synced = synced.unwrap_or(0).max(known);
     // A repair has replaced this log with a later one, so the end of this one is unknown.
-    let is_another = |segment: &Segment<'_>| segment.header.first >= base.group + UNHEARD_OF;
-    if synced >= base.group + UNHEARD_OF || opened.iter().any(is_another) {
+    let is_new_log = |segment: &Segment<'_>| segment.header.first >= base.group + UNHEARD_OF;
+    if synced >= base.group + UNHEARD_OF || opened.iter().any(is_new_log) {
         return None;
     }
     for segment in &opened {
         salvage.segment(segment, probe);
     }
-    let ends = !salvage.rotten && salvage.next > synced && !went_astray(segments, salvage.next);
-    (ends && salvage.lost_below <= salvage.chosen).then_some(salvage.records)
+    let is_end_known =
+        !salvage.rotten && salvage.next > synced && !went_astray(segments, salvage.next);
+    (is_end_known && salvage.lost_below <= salvage.chosen).then_some(salvage.records)
 }
 
 /// Whether any invalid sector may be a misdirected write of `group`.
 fn went_astray(segments: &[(u64, Bytes)], group: u64) -> bool {
-    let is_there = |(number, bytes): &(u64, Bytes)| {
+    let has_stray = |(number, bytes): &(u64, Bytes)| {
         let mut sectors = (0..).zip(bytes.chunks_exact(SECTOR));
         sectors.any(|(index, sector)| {
             u64_at(sector, 4) == group && Sector::read(*number, index, sector) == Sector::Bad
         })
     };
-    segments.iter().any(is_there)
+    segments.iter().any(has_stray)
 }
 
 /// Distrusts every group that a lost header may have voided.
@@ -146,9 +147,9 @@ impl Salvage {
     }
 
     /// Keeps only the accepts and learned values whose slot satisfies `is_trusted`.
-    fn trust(&mut self, is_right: impl Fn(Slot) -> bool) {
+    fn trust(&mut self, is_trusted: impl Fn(Slot) -> bool) {
         self.records.retain(|record| match record {
-            Record::Vote { slot, .. } | Record::Learned { slot, .. } => is_right(*slot),
+            Record::Vote { slot, .. } | Record::Learned { slot, .. } => is_trusted(*slot),
             Record::ChosenBelow { .. } | Record::Installed { .. } => true,
         });
     }

@@ -41,26 +41,26 @@ impl Open {
         &mut self,
         now: Now,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
         // These two components go first. `on_no_space` removes their files, and would wait forever
         // for an operation that has just completed.
-        if let Some((of, bytes)) = self.fetched.on_disk(op, ended, disk) {
+        if let Some((of, bytes)) = self.fetched.on_disk(op, result, disk) {
             return Some(Told::Begun(of, bytes));
         }
-        self.space.reserve.on_disk(now.mono, op, ended, disk);
-        if *ended == Err(DiskError::NoSpace) {
+        self.space.reserve.on_disk(now.mono, op, result, disk);
+        if *result == Err(DiskError::NoSpace) {
             self.on_no_space(disk);
         }
-        if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
+        if let Some(written) = self.writer.on_disk(now, op, result, disk, probe) {
             // Only the promise can reveal the loss of the last segment.
             if self.writer.has_begun_another() {
                 self.space.check_at = 0;
                 self.keeper.note(self.synced_end(), disk, probe);
             }
-            return Some(match wrote {
+            return Some(match written {
                 Wrote::Opened => Told::Durable(Lsn(0)),
                 Wrote::Durable(lsn) => {
                     self.writer.let_go(lsn);
@@ -68,18 +68,18 @@ impl Open {
                 }
             });
         }
-        if let Some(Kept(ballot)) = self.keeper.on_disk(now, op, ended, disk, probe) {
+        if let Some(Kept(ballot)) = self.keeper.on_disk(now, op, result, disk, probe) {
             return Some(Told::Promised(ballot));
         }
-        if let Some(cold) = self.scrubber.on_disk(now.mono, op, ended) {
+        if let Some(cold) = self.scrubber.on_disk(now.mono, op, result) {
             return self.replace(cold, disk, probe);
         }
         if let Some(repair) = &mut self.repair
-            && let Some(told) = repair.on_disk(now, op, ended, disk, probe)
+            && let Some(event) = repair.on_disk(now, op, result, disk, probe)
         {
-            return Some(told);
+            return Some(event);
         }
-        let Some(archived) = self.archive.on_disk(now, op, ended, disk, probe) else {
+        let Some(archived) = self.archive.on_disk(now, op, result, disk, probe) else {
             return self.tell_of_damage();
         };
         self.space.check_at = 0;
@@ -137,27 +137,27 @@ impl Open {
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
-        let is_there = match holds {
+        let is_in_use = match holds {
             Holds::Promise(writes) => self.keeper.replace(file, writes, disk, probe),
             Holds::Segment(..) if self.writer.drop_spare(file, disk, probe) => true,
             Holds::Segment(..) => {
-                let is_there = self.writer.leave(file, disk, probe);
-                if is_there {
+                let is_in_use = self.writer.leave(file, disk, probe);
+                if is_in_use {
                     self.miss(file);
                 }
-                injected::damaged_segment_goes_first(file, is_there, disk, probe);
-                is_there
+                injected::damaged_segment_goes_first(file, is_in_use, disk, probe);
+                is_in_use
             }
             Holds::Snapshot(..) => {
-                let is_there = self.archive.distrust(file);
-                if is_there {
+                let is_in_use = self.archive.distrust(file);
+                if is_in_use {
                     self.miss(file);
                 }
-                self.ruins.extend(is_there.then_some(file));
-                is_there
+                self.ruins.extend(is_in_use.then_some(file));
+                is_in_use
             }
         };
-        if is_there {
+        if is_in_use {
             probe.fact(|| Fact::FoundDamage(file));
         }
         self.tell_of_damage()

@@ -75,7 +75,7 @@ impl Repair {
         &mut self,
         now: Now,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
@@ -84,7 +84,7 @@ impl Repair {
         };
         let verdict = reread
             .as_mut()?
-            .on_disk(now, op, ended.clone(), disk, probe)?;
+            .on_disk(now, op, result.clone(), disk, probe)?;
         let mut found = match verdict {
             Ok(found) => found,
             Err(halt) => return Some(Told::Halt(halt)),

@@ -22,10 +22,10 @@ fn caught(bug: Bug, faults: bool) -> bool {
             .new_tree(&mut runner)
             .expect("the strategy has no filter")
             .current();
-        let life = std::panic::AssertUnwindSafe(|| {
+        let random_run = std::panic::AssertUnwindSafe(|| {
             run(&mut on_blocks(seed, BugsOnly::new(Some(bug))), &steps)
         });
-        std::panic::catch_unwind(life).is_err()
+        std::panic::catch_unwind(random_run).is_err()
     })
 }
 
@@ -164,16 +164,16 @@ fn misdirected_group_is_detected_unless_the_bug_is_injected() {
         sector: 2,
     };
     assert_eq!(boot(files.clone()), Err(damage));
-    let placeless = BugsOnly::new(Some(Bug::ChecksumExcludesPosition));
-    let found = boot_under(files, placeless);
+    let probe = BugsOnly::new(Some(Bug::ChecksumExcludesPosition));
+    let found = boot_under(files, probe);
     assert_eq!(found.map(|found| found.records.len()), Ok(1));
 }
 
 #[test]
 fn empty_disk_halts_unless_the_bug_is_injected() {
     assert_eq!(boot(Vec::new()), Err(Halt::PromiseLost));
-    let amnesiac = BugsOnly::new(Some(Bug::AmnesiacRejoinsAsVoter));
-    let found = boot_under(Vec::new(), amnesiac);
+    let probe = BugsOnly::new(Some(Bug::AmnesiacRejoinsAsVoter));
+    let found = boot_under(Vec::new(), probe);
     assert_eq!(found.map(|found| found.promised), Ok(Ballot::ZERO));
 }
 
@@ -213,8 +213,8 @@ fn with_one_copy_left(bug: Option<Bug>) -> Result<Ballot, Halt> {
 fn injected_bug_forgets_the_promise_at_restart() {
     let (disk, whole) = lived(1, &[Step::Settle, Step::Promise, Step::Settle]);
     assert!(whole.promised > Ballot::ZERO);
-    let forgetful = BugsOnly::new(Some(Bug::PromiseForgottenAtRestart));
-    let found = boot_under(disk.image(), forgetful);
+    let probe = BugsOnly::new(Some(Bug::PromiseForgottenAtRestart));
+    let found = boot_under(disk.image(), probe);
     assert_eq!(found.map(|found| found.promised), Ok(Ballot::ZERO));
 }
 

@@ -17,10 +17,10 @@ use crate::probe::Full;
 use crate::recovered::Recovered;
 
 /// Asserts that recovery either failed or returned all records and the promise.
-fn judge(found: &Result<Recovered, Halt>, whole: &Recovered, what: &str) {
+fn judge(found: &Result<Recovered, Halt>, whole: &Recovered, case: &str) {
     if let Ok(found) = found {
-        assert_eq!(found.records, whole.records, "{what}");
-        assert_eq!(found.promised, whole.promised, "{what}");
+        assert_eq!(found.records, whole.records, "{case}");
+        assert_eq!(found.promised, whole.promised, "{case}");
     }
 }
 
@@ -175,12 +175,12 @@ fn misnamed_file_is_detected_or_harmless() {
         .collect();
     for file in 0..files.len() {
         for name in names.iter().filter(|name| **name != files[file].0) {
-            let what = format!("{} named {name}", files[file].0);
+            let case = format!("{} named {name}", files[file].0);
             // Copy the file to that name, replacing any file that has it.
             let mut copied = files.clone();
             copied.retain(|known| known.0 != *name);
             copied.push((*name, files[file].1.clone()));
-            judge(&boot_twice(copied.clone(), &whole), &whole, &what);
+            judge(&boot_twice(copied.clone(), &whole), &whole, &case);
             // Then remove the original. Skip the last segment if its new name is not a segment's,
             // because recovery may be unable to detect that loss.
             copied.retain(|known| known.0 != files[file].0);
@@ -188,7 +188,7 @@ fn misnamed_file_is_detected_or_harmless() {
                 judge(
                     &boot_twice(copied, &whole),
                     &whole,
-                    &format!("{what}, original removed"),
+                    &format!("{case}, original removed"),
                 );
             }
         }
@@ -240,8 +240,8 @@ fn older_snapshot_without_its_log_is_replaced() {
     };
     (0..3).for_each(|_| grow(&mut host));
     let mut files = host.disk.image();
-    let is_of = |(name, _): &(FileName, Vec<u8>), prefix| name.as_str().starts_with(prefix);
-    let first = files.iter().position(|file| is_of(file, "log-"));
+    let has_prefix = |(name, _): &(FileName, Vec<u8>), prefix| name.as_str().starts_with(prefix);
+    let first = files.iter().position(|file| has_prefix(file, "log-"));
     files.remove(first.expect("a segment exists"));
     host.disk = FakeDisk::with(files);
     host.restart(false);
@@ -250,7 +250,7 @@ fn older_snapshot_without_its_log_is_replaced() {
     grow(&mut host);
     assert!(host.misses, "only one snapshot is usable");
     let files = host.disk.image();
-    let snapshots = files.iter().filter(|file| is_of(file, "snap-"));
+    let snapshots = files.iter().filter(|file| has_prefix(file, "snap-"));
     assert_eq!(snapshots.count(), 2);
 }
 
@@ -392,13 +392,13 @@ fn unreadable_segment_is_corrupt_only_if_the_rest_of_the_disk_works() {
         let mut failures = 0;
         while host.halted.is_none() && !host.ready {
             let next = host.under_way.front().map(|(op, what)| (*op, what.clone()));
-            let away = (from..until).contains(&failures);
+            let is_outage = (from..until).contains(&failures);
             let bad = !heals || failures < until;
             match next {
                 // One promise copy may be unreadable too, since the other shows that the disk
                 // works.
                 Some((op, DiskOp::Read { file, .. }))
-                    if away
+                    if is_outage
                         || (bad && file.as_str() == "log-00000001")
                         || (halt == Some(damaged) && file.as_str().starts_with("promise-a")) =>
                 {
@@ -486,8 +486,8 @@ fn misdirected_header_is_corruption_and_not_an_unknown_format() {
     let (disk, whole) = lived(3, &some_life());
     let files = disk.image();
     let of = |prefix| {
-        let is_it = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with(prefix);
-        files.iter().position(is_it).expect("the file exists")
+        let has_prefix = |file: &(FileName, Vec<u8>)| file.0.as_str().starts_with(prefix);
+        files.iter().position(has_prefix).expect("the file exists")
     };
     let (log, promise) = (of("log-"), of("promise-a"));
     let with = |to: usize, from: usize| {

@@ -119,14 +119,14 @@ impl<P: Probe> Host<P> {
         act: impl FnOnce(&mut Store, &mut Disk<'_>, &mut P) -> Option<Told>,
     ) {
         let mut out = Outputs::new();
-        let told = act(
+        let event = act(
             &mut self.store,
             &mut Disk::new(&mut self.ops, &mut out),
             &mut self.probe,
         );
         self.store.holds_together(&self.probe);
         self.collect(out);
-        self.on_told(told);
+        self.on_told(event);
         let compaction = Compaction {
             applied_below: self.saving,
             is_running: self.store.saves(),
@@ -144,8 +144,8 @@ impl<P: Probe> Host<P> {
         }
     }
 
-    fn on_told(&mut self, told: Option<Told>) {
-        match told {
+    fn on_told(&mut self, event: Option<Told>) {
+        match event {
             None
             | Some(Told::Reread { .. } | Told::Space(_) | Told::Compact | Told::MeasureOpenSlots) =>
                 {}
@@ -226,8 +226,8 @@ impl<P: Probe> Host<P> {
         }
         let at = self.dice.roll(self.under_way.len() as u64) as usize;
         let (op, what) = self.under_way.remove(at).expect("the index is in range");
-        let (ended, now) = (self.disk.run(&what), self.now);
-        self.with(|store, disk, probe| store.on_disk(now, op, ended, disk, probe));
+        let (result, now) = (self.disk.run(&what), self.now);
+        self.with(|store, disk, probe| store.on_disk(now, op, result, disk, probe));
     }
 
     pub(super) fn idle(&self) -> bool {
@@ -418,14 +418,14 @@ pub(super) fn segments<P: Probe>(host: &Host<P>) -> usize {
 /// Runs a crash loop with `operations` disk operations per boot, and returns the peak number of
 /// segments.
 pub(super) fn segments_of_short_lives<P: Probe>(host: &mut Host<P>, operations: u64) -> usize {
-    let mut most = 0;
-    for life in 1..=40 {
-        host.restart(life % 8 == 0);
+    let mut peak = 0;
+    for boot_number in 1..=40 {
+        host.restart(boot_number % 8 == 0);
         (0..operations).for_each(|_| host.complete());
         host.halted = None;
-        most = most.max(segments(host));
+        peak = peak.max(segments(host));
     }
-    most
+    peak
 }
 
 /// Runs `steps`, and then appends two records and a promise. Returns the disk and the state that
@@ -530,12 +530,12 @@ pub(super) fn recover(
         let Some((op, what)) = host.under_way.pop_front() else {
             panic!("the store is idle, but neither ready nor halted");
         };
-        let (ended, now) = (host.disk.run(&what), host.now);
+        let (result, now) = (host.disk.run(&what), host.now);
         let mut out = Outputs::new();
         match host.store.on_disk(
             now,
             op,
-            ended,
+            result,
             &mut Disk::new(&mut host.ops, &mut out),
             &mut host.probe,
         ) {

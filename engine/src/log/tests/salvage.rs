@@ -66,10 +66,10 @@ fn some_records(dice: &mut Dice) -> Vec<Record> {
 
 /// Returns the last record of each slot.
 fn last_words(records: &[Record]) -> BTreeMap<Slot, &Record> {
-    let said = records
+    let by_slot = records
         .iter()
         .filter_map(|record| Some((about(record)?, record)));
-    said.collect()
+    by_slot.collect()
 }
 
 /// Returns the files of a node that has logged `records`, three per group, and then a promise if
@@ -78,9 +78,9 @@ fn logged(seed: u64, records: &[Record], promises: bool) -> Vec<(FileName, Vec<u
     let files = FakeDisk::with(store::format(&config()));
     let mut host = Host::new(config(), files, seed, Full::new(None));
     host.settle();
-    for some in records.chunks(3) {
+    for group in records.chunks(3) {
         host.with(|store, disk, probe| {
-            store.append(some.iter().cloned(), disk, probe);
+            store.append(group.iter().cloned(), disk, probe);
             None
         });
         host.settle();
@@ -123,7 +123,7 @@ fn misdirected_last_write_prevents_salvage() {
 /// Corrupts random logs, and returns the number of salvaged records that a lost record had
 /// superseded.
 fn overruled(bug: Option<Bug>) -> usize {
-    let (mut told, mut lost, mut left, mut wrong) = (0, 0, 0, 0);
+    let (mut salvaged, mut lost, mut kept, mut wrong) = (0, 0, 0, 0);
     for seed in 0..300 {
         let mut dice = Dice(seed);
         let records = some_records(&mut dice);
@@ -148,22 +148,22 @@ fn overruled(bug: Option<Bug>) -> usize {
             assert_eq!(found.records, []);
             continue;
         }
-        told += 1;
-        let (truth, words) = (last_words(&records), last_words(&found.records));
-        let is_wrong = |(slot, word): &(&Slot, &&Record)| truth.get(slot) != Some(word);
-        wrong += words.iter().filter(is_wrong).count();
+        salvaged += 1;
+        let (truth, latest) = (last_words(&records), last_words(&found.records));
+        let is_wrong = |(slot, record): &(&Slot, &&Record)| truth.get(slot) != Some(record);
+        wrong += latest.iter().filter(is_wrong).count();
         let chosen = found.records.iter().filter_map(|record| match record {
             Record::ChosenBelow { slot, .. } => Some(*slot),
             _ => None,
         });
         let open = chosen.max().expect("a commit index was salvaged")..;
-        let open = |words: &BTreeMap<Slot, &Record>| words.range(open.clone()).count();
-        assert_eq!(open(&truth), open(&words), "seed {seed}");
-        left += words.len();
+        let open = |latest: &BTreeMap<Slot, &Record>| latest.range(open.clone()).count();
+        assert_eq!(open(&truth), open(&latest), "seed {seed}");
+        kept += latest.len();
     }
     assert!(
-        told > 100 && lost > told && left > 3000,
-        "{told} of {lost}, {left}"
+        salvaged > 100 && lost > salvaged && kept > 3000,
+        "{salvaged} of {lost}, {kept}"
     );
     wrong
 }

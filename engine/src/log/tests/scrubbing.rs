@@ -33,7 +33,7 @@ proptest! {
 
 /// Scrubs a promise copy whose reads all give the same result. Returns the number of attempts, and
 /// whether the copy was reported corrupt.
-fn judged(ended: &Ended) -> (u64, bool) {
+fn judged(result: &Ended) -> (u64, bool) {
     let (mut ops, mut out) = (Ops::default(), Vec::new());
     let mut scrubber = Scrubber::new(Span(1), 1 << 16);
     scrubber.wait(Mono(0));
@@ -55,7 +55,7 @@ fn judged(ended: &Ended) -> (u64, bool) {
         let Some(Output::Disk { op, .. }) = out.last() else {
             panic!("expected a read");
         };
-        if scrubber.on_disk(Mono(now), *op, ended).is_some() {
+        if scrubber.on_disk(Mono(now), *op, result).is_some() {
             return (now, true);
         }
     }

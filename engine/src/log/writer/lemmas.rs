@@ -11,12 +11,12 @@ use crate::probe::Probe;
 impl Writer {
     /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
-        let waits = self.rescue.is_some() || self.active.is_none() || !self.queue.is_empty();
-        let acts = self.flight.is_some() || self.making.is_some();
+        let has_work = self.rescue.is_some() || self.active.is_none() || !self.queue.is_empty();
+        let is_busy = self.flight.is_some() || self.making.is_some();
         contract!(
             probe,
             WhatIsToBeWrittenIsSeenTo,
-            !waits || acts || self.is_paused || self.backoff.until().is_some(),
+            !has_work || is_busy || self.is_paused || self.backoff.until().is_some(),
             "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
         );
@@ -34,15 +34,15 @@ impl Writer {
     /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
         let used = self.extents.iter().map(|extent| extent.base.segment);
-        let made = self.making.iter().map(|making| making.number);
+        let preparing = self.making.iter().map(|making| making.number);
         let next = self.spare.iter().map(|spare| spare.file);
-        let half_made = made.clone().map(tmp_name);
+        let temporary = preparing.clone().map(tmp_name);
         let kept = self
             .rescue
             .iter()
             .flat_map(|it| it.attempts.iter().copied());
-        let next = next.chain(half_made).chain(kept);
-        used.chain(made).map(log_name).chain(next)
+        let next = next.chain(temporary).chain(kept);
+        used.chain(preparing).map(log_name).chain(next)
     }
 
     /// Returns the first group of the last segment that has a synced group. The promise must record
@@ -62,7 +62,7 @@ mod tests {
     use crate::probe::Full;
 
     /// Checks the invariants of a new writer before and after `act` modifies it.
-    fn broken(act: impl FnOnce(&mut Writer)) {
+    fn check_after(act: impl FnOnce(&mut Writer)) {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut writer = Writer::open(start(), &mut disk, &mut probe);
@@ -74,13 +74,13 @@ mod tests {
     #[test]
     #[should_panic(expected = "contract WhatIsToBeWrittenIsSeenTo")]
     fn stalled_writer_fails_an_assertion() {
-        broken(|writer| writer.making = None);
+        check_after(|writer| writer.making = None);
     }
 
     #[test]
     #[should_panic(expected = "contract TheSpareComesNext")]
     fn spare_older_than_the_active_segment_fails_an_assertion() {
-        broken(|writer| {
+        check_after(|writer| {
             writer.enter(5);
             writer.spare = Some(Place {
                 segment: 4,

@@ -201,9 +201,9 @@ impl Writer {
         }
         let early = self.extents.iter().filter(|extent| extent.early);
         self.crowded = early.count() > EARLY_MAX;
-        let carries = !rescue.payload.is_empty();
-        self.untold |= carries;
-        if carries {
+        let has_group = !rescue.payload.is_empty();
+        self.untold |= has_group;
+        if has_group {
             self.synced = self.group;
             self.group += 1;
         }

@@ -53,14 +53,14 @@ impl Writer {
             self.prepare_spare(disk, probe);
             self.pump(disk, probe);
         }
-        let is_it = |extent: &Extent| log_name(extent.base.segment) == damaged;
-        self.extents.iter().any(is_it)
+        let is_file = |extent: &Extent| log_name(extent.base.segment) == damaged;
+        self.extents.iter().any(is_file)
     }
 
     /// Returns the slot that a snapshot must reach to make the segment `file` unnecessary.
     pub(crate) fn end_of(&self, file: FileName) -> Slot {
-        let is_it = |extent: &Extent| log_name(extent.base.segment) == file;
-        let last = self.extents.iter().position(is_it);
+        let is_file = |extent: &Extent| log_name(extent.base.segment) == file;
+        let last = self.extents.iter().position(is_file);
         // Replay starts at the first segment that is still needed, so earlier segments count too.
         let until = last.map_or(&[][..], |last| &self.extents[..=last]);
         let ends = until.iter().map(|extent| extent.end);

@@ -52,14 +52,14 @@ fn corrupt_file_is_replaced_while_the_node_runs() {
         host.disk.rot(bad, at + 1);
         let byte = |host: &Host<Full>| read(host).map(|bytes| bytes[at]);
         // Wait until the file is removed or rewritten.
-        let rotten = byte(&host);
+        let corrupt_byte = byte(&host);
         for _ in 0..3_000 {
-            if byte(&host) != rotten {
+            if byte(&host) != corrupt_byte {
                 break;
             }
             host.turn();
         }
-        assert_ne!(byte(&host), rotten, "{bad}, round {round}");
+        assert_ne!(byte(&host), corrupt_byte, "{bad}, round {round}");
         host.cut_power(Full::new(None));
         let session = host.register();
         let found = host.apply(session, 0, Operation::Get { key: b"x" });
@@ -80,20 +80,20 @@ fn without_its_log(damage: impl FnOnce(&mut FakeDisk, FileName)) {
         value: b"1",
     };
     host.apply(session, 0, put);
-    let is_of = |host: &Host<Full>, prefix| {
+    let first_file = |host: &Host<Full>, prefix| {
         let files = host.disk.image().into_iter().map(|(name, _)| name);
         let mut files = files.filter(|name| name.as_str().starts_with(prefix));
         files.next()
     };
-    let log = is_of(&host, "log-").expect("a segment exists");
+    let log = first_file(&host, "log-").expect("a segment exists");
     damage(&mut host.disk, log);
     for _ in 0..3_000 {
-        if is_of(&host, "snap-").is_some() {
+        if first_file(&host, "snap-").is_some() {
             break;
         }
         host.turn();
     }
-    assert!(is_of(&host, "snap-").is_some());
+    assert!(first_file(&host, "snap-").is_some());
     // The snapshot has been renamed. Complete the directory fsync.
     host.turn();
     host.cut_power(Full::new(None));
