@@ -1,18 +1,18 @@
-//! A map of few things whose keys mostly come in rising order and leave from the front: what is on
-//! its way.
+//! A small ordered map for in-flight items, whose keys mostly arrive in ascending order and leave
+//! from the front.
 //!
-//! It is a sorted queue. Adding behind the last key and taking the first one off move nothing, and
-//! nothing is allocated for each thing; putting something into the middle moves what is behind it,
-//! so whoever uses this bounds how many there are.
+//! The map is a sorted deque. Inserting after the last key and removing the first take constant
+//! time, and no item needs its own allocation. Inserting in the middle takes linear time, so the
+//! caller must bound the size.
 
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
 use crate::ids::{NodeId, Sequence, Slot};
 
-/// What things are sorted by.
+/// A key of a [`Sorted`] map.
 pub trait Key: Copy + Ord {
-    /// Keys are in the order of these.
+    /// Returns a number that has the same order as the key.
     fn number(self) -> u64;
 }
 
@@ -34,7 +34,7 @@ impl Key for NodeId {
     }
 }
 
-/// Things by key, in order of the key.
+/// A map that is stored as a deque, sorted by key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Sorted<K, T> {
     entries: VecDeque<(K, T)>,
@@ -47,7 +47,7 @@ impl<K, T> Default for Sorted<K, T> {
 }
 
 impl<K, T> Sorted<K, T> {
-    /// An empty map.
+    /// Creates an empty map.
     #[must_use]
     pub const fn new() -> Self {
         Self {
@@ -55,39 +55,39 @@ impl<K, T> Sorted<K, T> {
         }
     }
 
-    /// How many things there are.
+    /// Returns the number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Whether there is nothing.
+    /// Whether the map has no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Takes everything out.
+    /// Removes all entries.
     pub fn clear(&mut self) {
         self.entries.clear();
     }
 }
 
 impl<K: Key, T> Sorted<K, T> {
-    /// The thing of a key.
+    /// Returns the value of `key`.
     #[must_use]
     pub fn get(&self, key: K) -> Option<&T> {
         let at = self.find(key).ok()?;
-        self.entries.get(at).map(|(_, thing)| thing)
+        self.entries.get(at).map(|(_, value)| value)
     }
 
-    /// The thing of a key, to be changed.
+    /// Returns the value of `key` mutably.
     pub fn get_mut(&mut self, key: K) -> Option<&mut T> {
         let at = self.find(key).ok()?;
-        self.entries.get_mut(at).map(|(_, thing)| thing)
+        self.entries.get_mut(at).map(|(_, value)| value)
     }
 
-    /// The thing of a key, to be changed; a new one if there is none.
+    /// Returns the value of `key` mutably, after inserting the default if the key is absent.
     pub fn get_or_default(&mut self, key: K) -> &mut T
     where
         T: Default,
@@ -99,82 +99,82 @@ impl<K: Key, T> Sorted<K, T> {
         &mut self.entries[at].1
     }
 
-    /// Puts a thing in; gives back what it replaces.
+    /// Inserts a value, and returns the one that it replaces.
     #[inline]
-    pub fn insert(&mut self, key: K, thing: T) -> Option<T> {
+    pub fn insert(&mut self, key: K, value: T) -> Option<T> {
         match self.find(key) {
-            Ok(at) => Some(std::mem::replace(&mut self.entries[at].1, thing)),
+            Ok(at) => Some(std::mem::replace(&mut self.entries[at].1, value)),
             Err(at) => {
-                self.put(at, key, thing);
+                self.put(at, key, value);
                 None
             }
         }
     }
 
-    /// Takes the thing of a key out.
+    /// Removes and returns the value of `key`.
     pub fn remove(&mut self, key: K) -> Option<T> {
         let entry = if self.first()?.0 == key {
             self.entries.pop_front()
         } else {
             self.entries.remove(self.find(key).ok()?)
         };
-        entry.map(|(_, thing)| thing)
+        entry.map(|(_, value)| value)
     }
 
-    /// Takes out everything below a key.
+    /// Removes all entries below `key`.
     pub fn remove_below(&mut self, key: K) {
         while self.first().is_some_and(|(first, _)| first < key) {
             self.entries.pop_front();
         }
     }
 
-    /// What has the lowest key.
+    /// Returns the entry with the lowest key.
     #[must_use]
     pub fn first(&self) -> Option<(K, &T)> {
-        self.entries.front().map(|(key, thing)| (*key, thing))
+        self.entries.front().map(|(key, value)| (*key, value))
     }
 
-    /// Takes out what has the lowest key.
+    /// Removes and returns the entry with the lowest key.
     pub fn pop_first(&mut self) -> Option<(K, T)> {
         self.entries.pop_front()
     }
 
-    /// What has the highest key.
+    /// Returns the entry with the highest key.
     #[must_use]
     pub fn last(&self) -> Option<(K, &T)> {
-        self.entries.back().map(|(key, thing)| (*key, thing))
+        self.entries.back().map(|(key, value)| (*key, value))
     }
 
-    /// Everything from a key on, in order.
+    /// Returns the entries from `key` on, in order.
     pub fn from(&self, key: K) -> impl Iterator<Item = (K, &T)> {
         let start = self.find(key).unwrap_or_else(|at| at);
         self.entries
             .range(start..)
-            .map(|(key, thing)| (*key, thing))
+            .map(|(key, value)| (*key, value))
     }
 
-    /// Everything, in order.
+    /// Returns all entries in order.
     pub fn iter(&self) -> impl Iterator<Item = (K, &T)> {
-        self.entries.iter().map(|(key, thing)| (*key, thing))
+        self.entries.iter().map(|(key, value)| (*key, value))
     }
 
-    /// Everything, in order, to be changed.
+    /// Returns all entries in order, with mutable values.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (K, &mut T)> {
-        self.entries.iter_mut().map(|(key, thing)| (*key, thing))
+        self.entries.iter_mut().map(|(key, value)| (*key, value))
     }
 
-    /// Most things belong behind the last one, and moving none is cheaper than to find out that
-    /// none is to be moved.
+    /// Inserts an entry at index `at`. Most entries go at the end, where `push_back` is faster than
+    /// `insert`.
     #[inline]
-    fn put(&mut self, at: usize, key: K, thing: T) {
+    fn put(&mut self, at: usize, key: K, value: T) {
         if at == self.entries.len() {
-            self.entries.push_back((key, thing));
+            self.entries.push_back((key, value));
         } else {
-            self.entries.insert(at, (key, thing));
+            self.entries.insert(at, (key, value));
         }
     }
 
-    /// Where a key is, or where it belongs.
+    /// Returns the index of `key`, or as the error the index at which to insert it.
     #[inline]
     fn find(&self, key: K) -> Result<usize, usize> {
         let end = self.entries.len();
@@ -185,14 +185,15 @@ impl<K: Key, T> Sorted<K, T> {
         }
     }
 
-    /// The same for a key before the last. Mostly none is left out, and its number says where it is.
+    /// Like [`Self::find`], for a key below the last one. Keys are usually consecutive, so the
+    /// distance from the first key is tried before a binary search.
     #[inline]
     fn search(&self, key: K) -> Result<usize, usize> {
-        let Some(behind) = key.number().checked_sub(self.entries[0].0.number()) else {
+        let Some(distance) = key.number().checked_sub(self.entries[0].0.number()) else {
             return Err(0);
         };
-        let at = usize::try_from(behind).unwrap_or(usize::MAX);
-        if self.entries.get(at).is_some_and(|(there, _)| *there == key) {
+        let at = usize::try_from(distance).unwrap_or(usize::MAX);
+        if self.entries.get(at).is_some_and(|(found, _)| *found == key) {
             return Ok(at);
         }
         self.entries.binary_search_by_key(&key, |(key, _)| *key)
@@ -208,34 +209,34 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_does_what_a_map_does(
+        fn behaves_like_a_btree_map(
             steps in prop::collection::vec((0u8..6, 0u64..12, any::<u8>()), 0..80),
         ) {
             let (mut sorted, mut map) = (Sorted::new(), BTreeMap::new());
-            for (what, key, thing) in steps {
+            for (action, key, value) in steps {
                 let key = Slot(key);
-                match what {
-                    0 | 1 => prop_assert_eq!(sorted.insert(key, thing), map.insert(key, thing)),
+                match action {
+                    0 | 1 => prop_assert_eq!(sorted.insert(key, value), map.insert(key, value)),
                     2 => prop_assert_eq!(sorted.remove(key), map.remove(&key)),
                     3 => prop_assert_eq!(sorted.pop_first(), map.pop_first()),
                     4 => {
                         sorted.remove_below(key);
                         map = map.split_off(&key);
                     }
-                    _ => *sorted.get_or_default(key) = *map.entry(key).insert_entry(thing).get(),
+                    _ => *sorted.get_or_default(key) = *map.entry(key).insert_entry(value).get(),
                 }
                 prop_assert_eq!(sorted.get(key), map.get(&key));
                 prop_assert_eq!(
                     sorted.first(),
-                    map.first_key_value().map(|(key, thing)| (*key, thing)),
+                    map.first_key_value().map(|(key, value)| (*key, value)),
                 );
                 prop_assert_eq!(
                     sorted.last(),
-                    map.last_key_value().map(|(key, thing)| (*key, thing)),
+                    map.last_key_value().map(|(key, value)| (*key, value)),
                 );
-                prop_assert!(sorted.from(key).eq(map.range(key..).map(|(key, thing)| (
+                prop_assert!(sorted.from(key).eq(map.range(key..).map(|(key, value)| (
                     *key,
-                    thing,
+                    value,
                 ))));
                 prop_assert_eq!((sorted.len(), sorted.is_empty()), (map.len(), map.is_empty()));
             }

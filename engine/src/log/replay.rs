@@ -1,10 +1,11 @@
-//! Reads the log back: which groups count, which are torn, and what is damage.
+//! Replays the log, and tells valid groups from torn writes and corruption.
 //!
-//! A pure function of the segments' bytes. It promises that every record of a group up to the
-//! watermark is there, in order, or that it says [`Halt::LogDamaged`]. Of synced last groups that are
-//! gone, with their file or zeroed in it, only the promise's copies can tell. They say how far the log was
-//! synced when they were written: at each promise, and once each segment has a group of its own. What
-//! came after that and is zeroed looks as if it had never been there.
+//! Replay is a pure function of the segments' bytes. It returns every record of every group up to
+//! the watermark, in order, or fails with [`Halt::LogDamaged`].
+//!
+//! Only the promise copies can reveal that the last synced groups were zeroed, or lost with their
+//! file. The copies record the end of the synced log at each promise, and when a segment gets its
+//! first synced group. If later groups are zeroed, the log looks as if they had never been written.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -12,41 +13,41 @@ use std::ops::Range;
 
 use synod_port::files::Bytes;
 
-use crate::bugs::Bug;
 use crate::codec::record;
 use crate::config::SECTOR;
 use crate::ids::Slot;
 use crate::io::{Halt, Unsupported};
 use crate::log::archive::Base;
 use crate::log::identity::Identity;
-use crate::log::sector::{self, Head, Sector, is_zero};
+use crate::log::sector::{Head, Sector, is_zero};
 use crate::log::segment::{Header, NO_CUT};
 use crate::probe::Probe;
 use crate::record::Record;
 
-/// What the log says.
+/// The result of replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Replayed {
-    /// All records that count, oldest first.
+    /// All valid records, oldest first.
     pub records: Vec<Record>,
-    /// The highest group known to be synced.
+    /// The watermark: the highest group known to be synced.
     pub synced: u64,
-    /// What the next segment has to cut.
+    /// The cut for the header of the next segment.
     pub cut: u64,
-    /// The payload of the group above the watermark, when it is whole; empty otherwise.
+    /// The payload of the group above the watermark if that group is complete, and otherwise empty.
     pub above: Vec<u8>,
-    /// A group above the watermark is torn.
+    /// Whether the group above the watermark is torn.
     pub torn: bool,
-    /// What each segment holds.
+    /// A summary of each segment, oldest first.
     pub extents: Vec<Extent>,
 }
 
-/// No log has so many groups that this many are damaged.
+/// The gap in group numbers between a corrupt log and the new log of its repair. No log loses this
+/// many groups to corruption.
 pub(crate) const UNHEARD_OF: u64 = 1 << 32;
 
 impl Replayed {
-    /// A log that begins anew, since what is there is damaged: what is written from now on is no continuation of
-    /// it, whatever is found of it at the next boot.
+    /// Returns the empty log that replaces a corrupt log whose highest group is `group`. The gap in
+    /// group numbers keeps a later boot from reading the new log as a continuation of the old one.
     pub(crate) const fn nothing_above(group: u64) -> Self {
         let synced = group + UNHEARD_OF;
         Self {
@@ -60,7 +61,7 @@ impl Replayed {
     }
 }
 
-/// The highest group of which anything sound is left.
+/// Returns the highest group that any valid sector or header mentions.
 pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
     let of = |(number, bytes): (&u64, &Bytes)| {
         let sectors = (1..).zip(bytes.chunks_exact(SECTOR).skip(1));
@@ -77,7 +78,8 @@ pub(crate) fn highest_group(segments: &BTreeMap<u64, Bytes>) -> u64 {
     segments.iter().map(of).max().unwrap_or(0)
 }
 
-/// The first record in a whole group of this segment that does not decode. It needs no header.
+/// Returns the first undecodable record in a complete group of a segment. The segment's header need
+/// not be intact.
 pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupported> {
     let segment = Segment {
         header: Header::unknown(number),
@@ -98,21 +100,23 @@ pub(crate) fn undecodable_record(number: u64, bytes: &[u8]) -> Option<Unsupporte
     })
 }
 
-/// What a segment holds, as far as it matters for when it may go.
+/// A summary of a segment, which determines when the segment can be removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Extent {
-    /// The segment, and the first group in it.
+    /// The segment's number and its first group.
     pub base: Base,
-    /// Behind the highest slot that a vote or a value in it is for, and that was not rewritten since the boot.
+    /// One past the highest slot for which the segment holds an accept or a learned value, ignoring
+    /// records that have been rewritten in this boot.
     pub end: Slot,
-    /// A start or a failure began it, whatever room there was in the last one.
+    /// Whether a boot or an I/O error started the segment, rather than a full predecessor.
     pub early: bool,
-    /// The encoded size of its votes and values.
+    /// The encoded size of the segment's accepts and learned values, in bytes.
     pub record_bytes: u64,
 }
 
 impl Extent {
-    /// A segment of which nothing is needed any more.
+    /// Returns the summary of a segment that was not replayed, because the newest snapshot covers
+    /// it.
     pub(crate) const fn of(segment: u64) -> Self {
         Self {
             base: Base { segment, group: 0 },
@@ -122,7 +126,7 @@ impl Extent {
         }
     }
 
-    /// Takes in what a record is about.
+    /// Adds a record to the summary.
     pub(crate) fn hold(&mut self, record: &Record) {
         if let Record::Vote { slot, .. } | Record::Learned { slot, .. } = record {
             self.end = self.end.max(slot.next());
@@ -131,8 +135,8 @@ impl Extent {
     }
 }
 
-/// Reads segments, in order of their numbers; the first is that of `base`. All groups up to `known` were
-/// synced.
+/// Replays `segments`, which are sorted by number and start with the segment of `base`. All groups
+/// up to `known` were synced.
 ///
 /// # Errors
 /// [`Halt::LogDamaged`], [`Halt::Foreign`] or [`Halt::Reconfigured`].
@@ -154,21 +158,13 @@ pub(crate) fn replay<P: Probe>(
         torn: false,
         missing: (base.segment, 0),
     };
-    for (at, segment) in segments.iter().enumerate() {
-        if walk.segment(segment, at + 1 == segments.len(), probe)? == Way::Stop {
-            break;
-        }
-    }
-    if walk.next <= walk.watermark {
-        let (segment, sector) = walk.missing;
-        walk.gap(segment, sector, probe)?;
+    if let Err(corruption) = walk.run(&segments, probe)
+        && !injected::corruption_ends_log(&mut walk, corruption, probe)
+    {
+        return Err(corruption.into_halt());
     }
     let synced = walk.watermark;
-    let cut = if probe.flip(Bug::TornTailNotTruncated, true, !walk.torn) {
-        synced
-    } else {
-        NO_CUT
-    };
+    let cut = injected::torn_tail_not_truncated(synced, walk.torn, probe);
     Ok(Replayed {
         records: walk.records,
         synced,
@@ -179,17 +175,17 @@ pub(crate) fn replay<P: Probe>(
     })
 }
 
-/// A segment whose header is sound.
+/// A decoded segment.
 struct Segment<'a> {
     header: Header,
-    /// The highest group in it that counts, as far as later segments say.
+    /// The lowest cut of any later segment. Groups above it are void.
     limit: u64,
-    /// From its first sector to the last that is not zero.
+    /// The sectors from index 1 to the last one that is not all zeros.
     sectors: Vec<Sector<'a>>,
 }
 
 impl Segment<'_> {
-    /// The highest group that is known to be synced, by what counts in this segment.
+    /// Returns the highest group that the header and the non-void sectors prove to be synced.
     fn watermark(&self) -> u64 {
         let heads = self.sectors.iter().filter_map(|sector| match sector {
             Sector::Sound(head, _) if head.group <= self.limit => Some(head.synced),
@@ -201,12 +197,12 @@ impl Segment<'_> {
             .max(self.header.synced.min(self.limit))
     }
 
-    /// Sector `at`, counted from 1.
+    /// Returns sector `at`, which must be at least 1.
     fn sector(&self, at: usize) -> Sector<'_> {
         self.sectors[at - 1]
     }
 
-    /// The payload of a whole group. Most groups have one sector, and nothing is copied then.
+    /// Returns the payload of a complete group. Most groups have one sector and need no copy.
     fn payload(&self, sectors: Range<usize>) -> Cow<'_, [u8]> {
         let piece = |at| {
             if let Sector::Sound(_, piece) = self.sector(at) {
@@ -222,7 +218,12 @@ impl Segment<'_> {
         }
     }
 
-    /// One past the last sector that is not zero.
+    /// Rounds `at` up to the next sector at which a group may start.
+    fn align(&self, at: usize) -> usize {
+        self.header.grid.from(index(at)) as usize
+    }
+
+    /// Returns the index after the last sector that is not all zeros.
     fn end(&self) -> usize {
         self.sectors.len() + 1
     }
@@ -234,18 +235,19 @@ fn open<'a, P: Probe>(
     probe: &mut P,
 ) -> Result<Vec<Segment<'a>>, Halt> {
     let newest_first = segments.iter().rev();
-    let headed = newest_first.map(|(number, bytes)| {
+    let with_headers = newest_first.map(|(number, bytes)| {
         let header = header(identity, *number, bytes)?;
         Ok((header, &**bytes))
     });
-    Ok(behind(headed.collect::<Result<_, _>>()?, probe))
+    Ok(behind(with_headers.collect::<Result<_, _>>()?, probe))
 }
 
-/// Reads what is behind the headers of these segments, the newest of which is the first.
-fn behind<'a, P: Probe>(headed: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<Segment<'a>> {
-    let mut opened = Vec::with_capacity(headed.len());
+/// Decodes the sectors of segments that are given newest first, and returns the segments oldest
+/// first.
+fn behind<'a, P: Probe>(with_headers: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<Segment<'a>> {
+    let mut opened = Vec::with_capacity(with_headers.len());
     let mut limit = NO_CUT;
-    for (header, bytes) in headed {
+    for (header, bytes) in with_headers {
         opened.push(Segment {
             header,
             limit,
@@ -257,7 +259,7 @@ fn behind<'a, P: Probe>(headed: Vec<(Header, &'a [u8])>, probe: &mut P) -> Vec<S
     opened
 }
 
-/// The header of a segment that is as long as it says.
+/// Decodes a segment's header, and checks the identity, the number and the file's length.
 fn header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Header, Halt> {
     let damaged = |sector| Halt::LogDamaged {
         segment: number,
@@ -280,84 +282,91 @@ fn header(identity: Identity, number: u64, bytes: &[u8]) -> Result<Header, Halt>
     Ok(header)
 }
 
-/// The sectors of a segment from the first behind its header to the last that is not zero.
+/// Decodes the sectors from index 1 to the last one that is not all zeros.
 fn sectors<'a, P: Probe>(number: u64, bytes: &'a [u8], probe: &mut P) -> Vec<Sector<'a>> {
     let unused = bytes.rchunks(SECTOR).take_while(|sector| is_zero(sector));
     let used = bytes.len().saturating_sub(unused.count() * SECTOR);
     let mut sectors: Vec<_> = (1..)
         .zip(bytes[..used].chunks_exact(SECTOR).skip(1))
-        .map(|(index, bytes)| match Sector::read(number, index, bytes) {
-            Sector::Bad if probe.flip(Bug::CorruptEntryForwarded, false, true) => {
-                Sector::unverified(bytes)
-            }
-            sector => sector,
-        })
+        .map(|(index, bytes)| Sector::read(number, index, bytes))
         .collect();
-    bring_home(number, bytes, &mut sectors, probe);
+    injected::corrupt_entry_forwarded(bytes, &mut sectors, probe);
+    injected::checksum_excludes_position(number, bytes, &mut sectors, probe);
     sectors
 }
 
-/// Puts sectors back that the disk wrote to another place, and misses nothing there, which only a mutant does.
-fn bring_home<'a, P: Probe>(
+/// The first point at which replay found the log corrupt.
+#[derive(Clone, Copy, Debug)]
+struct Corruption {
+    kind: CorruptionKind,
     segment: u64,
-    bytes: &'a [u8],
-    sectors: &mut [Sector<'a>],
-    probe: &mut P,
-) {
-    for at in 0..sectors.len() {
-        if sectors[at] != Sector::Bad {
-            continue;
-        }
-        let bytes = &bytes[(at + 1) * SECTOR..][..SECTOR];
-        let home = || home_of(segment, bytes, sectors);
-        let any = || home().is_some();
-        if probe.flip_with(Bug::ChecksumExcludesPosition, false, any)
-            && let Some((home, sector)) = home()
-        {
-            sectors[home] = sector;
-            sectors[at] = Sector::Zero;
+    sector: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum CorruptionKind {
+    /// A sector is neither valid nor all zeros.
+    InvalidSector,
+    /// A group that must exist is missing or incomplete.
+    MissingGroup,
+    /// A complete group does not decode, or is a second group above the watermark.
+    InvalidGroup,
+}
+
+impl CorruptionKind {
+    const fn at(self, segment: u64, sector: u32) -> Corruption {
+        Corruption {
+            kind: self,
+            segment,
+            sector,
         }
     }
 }
 
-/// The place that a sector's checksum belongs to, if nothing is there.
-fn home_of<'a>(
-    segment: u64,
-    bytes: &'a [u8],
-    sectors: &[Sector<'_>],
-) -> Option<(usize, Sector<'a>)> {
-    let mut unused = (0..sectors.len()).filter(|at| sectors[*at] == Sector::Zero);
-    unused.find_map(|at| {
-        let sector = Sector::read(segment, index(at + 1), bytes);
-        matches!(sector, Sector::Sound(..)).then_some((at, sector))
-    })
+impl Corruption {
+    const fn into_halt(self) -> Halt {
+        Halt::LogDamaged {
+            segment: self.segment,
+            sector: self.sector,
+        }
+    }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Way {
-    On,
-    Stop,
-}
-
+/// The state of a replay, which visits the groups in order.
 struct Walk {
     watermark: u64,
-    /// The group that is looked for.
+    /// The next expected group.
     next: u64,
     extents: Vec<Extent>,
     records: Vec<Record>,
     above: Vec<u8>,
     torn: bool,
-    /// The first unused sector of the last segment: where a missing group is missing.
+    /// The segment and sector at which the next group was expected, for the error if it is missing.
     missing: (u64, u32),
 }
 
 impl Walk {
+    /// Replays all segments, and checks that the log reaches the watermark.
+    fn run<P: Probe>(&mut self, segments: &[Segment<'_>], probe: &mut P) -> Result<(), Corruption> {
+        for segment in segments {
+            self.segment(segment, probe)?;
+            if injected::replay_stops_before_last_segment(self, segment, segments, probe) {
+                break;
+            }
+        }
+        if self.next <= self.watermark {
+            let (segment, sector) = self.missing;
+            return Err(CorruptionKind::MissingGroup.at(segment, sector));
+        }
+        Ok(())
+    }
+
+    /// Replays the groups of one segment that no later segment voids.
     fn segment<P: Probe>(
         &mut self,
         segment: &Segment<'_>,
-        last: bool,
         probe: &mut P,
-    ) -> Result<Way, Halt> {
+    ) -> Result<(), Corruption> {
         self.extents.push(Extent {
             base: Base {
                 segment: segment.header.number,
@@ -367,53 +376,30 @@ impl Walk {
             early: segment.header.cuts(),
             record_bytes: 0,
         });
-        let grid = segment.header.grid;
-        let behind = |at| grid.from(index(at)) as usize;
-        let mut at = behind(1);
+        let mut at = segment.align(1);
         while at < segment.end() && self.next <= segment.limit {
             let Some(end) = whole(segment, at, self.next) else {
-                if let Some(end) = zero_filled(segment, at, self.next)
-                    && probe.flip(Bug::ZeroedRecordValid, false, true)
-                {
-                    self.take_zero_filled(segment, at..end);
-                    at = behind(end).min(segment.end());
+                if injected::pass_incomplete_group(self, segment, &mut at, probe) {
                     continue;
                 }
-                if let Some(next) = behind_damage(segment, at, self.next)
-                    && probe.flip(Bug::FaultyEntrySaysAbsent, false, true)
-                {
-                    at = next;
-                    self.next += 1;
-                    continue;
-                }
-                return self.tail(segment, at, probe);
+                return self.tail(segment, at);
             };
             if self.torn {
-                return self.gap(segment.header.number, index(at), probe);
+                return Err(CorruptionKind::MissingGroup.at(segment.header.number, index(at)));
             }
             self.take(segment, at..end)?;
-            at = behind(end);
+            at = segment.align(end);
         }
         self.missing = (segment.header.number, index(at));
-        let torn_and_void = (at..segment.end()).any(|at| segment.sector(at) != Sector::Zero)
-            && whole(segment, at, self.next).is_none();
-        let go_on = probe.flip(
-            Bug::ReplayStopsBeforeLastSegment,
-            true,
-            last || !torn_and_void,
-        );
-        if go_on { Ok(Way::On) } else { Ok(self.stop()) }
+        Ok(())
     }
 
-    /// Takes the records of a whole group.
-    fn take(&mut self, segment: &Segment<'_>, sectors: Range<usize>) -> Result<(), Halt> {
-        let damaged = Halt::LogDamaged {
-            segment: segment.header.number,
-            sector: index(sectors.start),
-        };
+    /// Collects the records of a complete group.
+    fn take(&mut self, segment: &Segment<'_>, sectors: Range<usize>) -> Result<(), Corruption> {
+        let invalid = CorruptionKind::InvalidGroup.at(segment.header.number, index(sectors.start));
         let payload = segment.payload(sectors);
         for record in record::records(&payload) {
-            let record = record.map_err(|_| damaged)?;
+            let record = record.map_err(|_| invalid)?;
             if let Some(extent) = self.extents.last_mut() {
                 extent.hold(&record);
             }
@@ -421,7 +407,7 @@ impl Walk {
         }
         if self.next > self.watermark {
             if !self.above.is_empty() || self.next > self.watermark + 1 {
-                return Err(damaged);
+                return Err(invalid);
             }
             self.above = payload.into_owned();
         }
@@ -429,93 +415,37 @@ impl Walk {
         Ok(())
     }
 
-    /// Takes what decodes of a group whose missing sectors are read as zeros, which only a mutant
-    /// does.
-    fn take_zero_filled(&mut self, segment: &Segment<'_>, sectors: Range<usize>) {
-        let mut payload = vec![0; sectors.len() * sector::PAYLOAD];
-        for (at, room) in sectors.zip(payload.chunks_mut(sector::PAYLOAD)) {
-            if let Some(Sector::Sound(_, piece)) = segment.sectors.get(at - 1) {
-                room[..piece.len()].copy_from_slice(piece);
-            }
-        }
-        let records = record::records(&payload).map_while(Result::ok);
-        for record in records {
-            if self.next > self.watermark {
-                record::put(&mut self.above, &record);
-            }
-            self.records.push(record);
-        }
-        self.next += 1;
-    }
-
-    /// From sector `at` on there is no whole group that is looked for: all is unused, or torn, or
-    /// damaged.
-    fn tail<P: Probe>(
-        &mut self,
-        segment: &Segment<'_>,
-        start: usize,
-        probe: &mut P,
-    ) -> Result<Way, Halt> {
+    /// Classifies the rest of a segment as unused, torn or corrupt, when the expected group is not
+    /// complete at sector `start`.
+    fn tail(&mut self, segment: &Segment<'_>, start: usize) -> Result<(), Corruption> {
         let number = segment.header.number;
-        let (mut part, mut stray) = (false, false);
+        let (mut is_partial, mut has_stray) = (false, false);
         for at in start..segment.end() {
             match segment.sector(at) {
                 Sector::Zero => (),
-                Sector::Bad => return self.rotten(number, index(at), probe),
+                Sector::Bad => return Err(CorruptionKind::InvalidSector.at(number, index(at))),
                 Sector::Sound(head, _)
                     if head.group == self.next && at == start + usize::from(head.index) =>
                 {
-                    part = true
+                    is_partial = true
                 }
-                Sector::Sound(..) => stray = true,
+                Sector::Sound(..) => has_stray = true,
             }
         }
-        if stray
-            || (part && (self.next <= self.watermark || self.torn))
-            || (part && !self.above.is_empty())
+        if has_stray
+            || (is_partial && (self.next <= self.watermark || self.torn))
+            || (is_partial && !self.above.is_empty())
         {
-            return self.gap(number, index(start), probe);
+            return Err(CorruptionKind::MissingGroup.at(number, index(start)));
         }
-        self.torn |= part;
+        self.torn |= is_partial;
         self.missing = (number, index(start));
-        Ok(Way::On)
-    }
-
-    /// A sector that is neither zero nor sound.
-    fn rotten<P: Probe>(&mut self, segment: u64, sector: u32, probe: &mut P) -> Result<Way, Halt> {
-        let tail = self.next > self.watermark;
-        let bug = if tail {
-            Bug::BitrotTailTakenAsTorn
-        } else {
-            Bug::MidlogCorruptionIsTail
-        };
-        if probe.flip(bug, false, true) {
-            Ok(self.stop())
-        } else {
-            Err(Halt::LogDamaged { segment, sector })
-        }
-    }
-
-    /// A group that must be there is not.
-    fn gap<P: Probe>(&mut self, segment: u64, sector: u32, probe: &mut P) -> Result<Way, Halt> {
-        let ends = probe.flip(Bug::TornTailNotTruncated, false, true)
-            || probe.flip(Bug::WriteAfterFailedFsyncAcked, false, true);
-        if ends {
-            Ok(self.stop())
-        } else {
-            Err(Halt::LogDamaged { segment, sector })
-        }
-    }
-
-    /// Takes this for the log's end, whatever is known of more. Only planted bugs come here.
-    fn stop(&mut self) -> Way {
-        self.watermark = self.watermark.min(self.next - 1);
-        self.torn = true;
-        Way::Stop
+        Ok(())
     }
 }
 
-/// The end of the group, if it starts at sector `start` and is whole.
+/// Returns the index after the last sector of `group`, if that group starts at sector `start` and
+/// is complete.
 fn whole(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
     if start >= segment.end() {
         return None;
@@ -534,35 +464,9 @@ fn whole(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
         .then_some(end)
 }
 
-/// The end of the group that starts at sector `start`, if its first sector is there and others were
-/// never written.
-fn zero_filled(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
-    let Some(Sector::Sound(first, _)) = segment.sectors.get(start - 1) else {
-        return None;
-    };
-    let end = start + usize::from(first.count);
-    let fits = |at: usize| match segment.sectors.get(at - 1) {
-        Some(Sector::Sound(head, _)) => {
-            head.group == group && usize::from(head.index) == at - start
-        }
-        Some(Sector::Bad) => false,
-        Some(Sector::Zero) | None => true,
-    };
-    (end <= segment.header.sectors as usize && (start..end).all(fits)).then_some(end)
-}
-
-/// Where the group after this one starts, if this one, at sector `start`, is damaged.
-fn behind_damage(segment: &Segment<'_>, start: usize, group: u64) -> Option<usize> {
-    let next = (start..segment.end()).find(|at| {
-        matches!(segment.sector(*at), Sector::Sound(head, _)
-            if head.group == group + 1 && head.index == 0)
-    })?;
-    let damaged = (start..next).any(|at| segment.sector(at) == Sector::Bad);
-    damaged.then_some(next)
-}
-
 fn index(at: usize) -> u32 {
     u32::try_from(at).unwrap_or(u32::MAX)
 }
 
+mod injected;
 pub(crate) mod salvage;

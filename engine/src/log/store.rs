@@ -1,7 +1,9 @@
-//! All files of a node behind one door: recovery first, then the log's writer and the promise's
-//! keeper.
-
-use std::sync::Arc;
+//! [`Store`], the node's single interface to its files.
+//!
+//! A boot first reads the files with [`Recovery`]. The store then routes requests and disk
+//! completions to the components that write the log ([`Writer`]), the promise ([`Keeper`]),
+//! snapshots ([`Archive`]), a partly received snapshot ([`Fetched`]) and the space reserve
+//! ([`Reserve`]), and to the [`Scrubber`]. The parent module specifies the formats.
 
 use synod_port::files::{DiskError, DiskOp, FileName, OpId};
 
@@ -32,7 +34,7 @@ use crate::recovered::Recovered;
 use crate::snapshot::{Name, Part, Snapshot};
 use crate::time::{Mono, Now, Span, earlier};
 
-/// The files of a node.
+/// Recovers and maintains all files of a node, for one boot.
 #[derive(Clone, Debug)]
 pub(crate) struct Store {
     identity: Identity,
@@ -41,70 +43,75 @@ pub(crate) struct Store {
     scrub_interval: Span,
     scrub_bytes: u32,
     phase: Phase,
-    /// The record that stopped recovery.
+    /// The undecodable record that stopped recovery, if any.
     unsupported: Option<Unsupported>,
 }
 
 #[derive(Clone, Debug)]
 enum Phase {
+    /// Recovery is reading the files.
     Reading(Recovery),
-    /// The directory is being synced, as [`Found::needs_durable_names`] asks.
+    /// The directory is being synced, as [`Found::needs_durable_names`] requires.
     Settling {
         sync: OpId,
         backoff: Backoff,
         found: Box<Found>,
     },
-    /// What was found is being written anew; nothing is answered yet.
+    /// This boot's first segment and promise pair are being written. The node answers nothing yet.
     Opening {
         open: Open,
         recovered: Recovered,
-        /// Files that nothing rests on once all of this is durable, names and all.
-        litter: Vec<FileName>,
-        /// The number of a file with parts of a snapshot.
+        /// Files to remove once the new segment and promise pair are durable.
+        obsolete: Vec<FileName>,
+        /// The number of the `part-` file, if there is one.
         part: Option<u64>,
-        /// A directory sync that lets the older snapshot make room on a full disk.
+        /// On a full disk, the directory fsync after which the older snapshot can be removed.
         names_sync: Option<OpId>,
-        log: bool,
-        promise: bool,
+        /// Whether the first segment is durable.
+        is_log_durable: bool,
+        /// Whether the promise pair is durable.
+        is_promise_durable: bool,
     },
     Ready(Open),
     Stopped,
 }
 
-/// What the files have to tell.
+/// An event that the store reports to the node.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Told {
-    /// Recovery is over.
+    /// Recovery has finished.
     Ready(Recovered),
-    /// All records of this boot up to this one are durable.
+    /// All records of this boot up to and including this one are durable.
     Durable(Lsn),
     /// A promise of this ballot is durable.
     Promised(Ballot),
     /// A snapshot of all slots below this one is durable.
     Saved(Slot),
-    /// A file is damaged, and a new snapshot of all slots below this one makes up for it.
+    /// A file is corrupt. The replica must take a snapshot of at least the slots below this one,
+    /// which makes the file unnecessary.
     Damaged(Slot),
-    /// Much of the log is waste: the open slots are to be rewritten, and a snapshot taken.
+    /// Much of the log is obsolete. The replica must rewrite its open slots and take a snapshot.
     Crowded,
-    /// A peer was sending this snapshot when the node stopped, and these are its first bytes.
+    /// An earlier boot had received these first bytes of this snapshot from a peer.
     Begun(Name, Vec<u8>),
-    /// Files that were unreadable at boot have been read. Every record that is still missing from these was for
-    /// a slot that they show to be chosen.
+    /// Files that were unreadable at boot have now been read. Any record that is still missing was
+    /// for a slot that `records` show to be chosen.
     Reread {
         snapshot: Option<Snapshot>,
         records: Vec<Record>,
     },
     /// The disk has run out of space, or has enough again.
     Space(SpaceLevel),
-    /// Disk space is low, and a local snapshot would free some. No other snapshot is being written any more.
+    /// Disk space is low, and a local snapshot would free some. No other snapshot is being written.
     Compact,
-    /// Disk space is low. The replica answers with [`Store::on_open_bytes`].
+    /// Disk space is low. The node must pass the size of the replica's open slots to
+    /// [`Store::on_open_bytes`].
     MeasureOpenSlots,
-    /// The node has to stop.
+    /// The node must halt.
     Halt(Halt),
 }
 
-/// The files of a node that has never run.
+/// Returns the initial files of a new node: two copies of the zero promise.
 pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
     let identity = Identity::of(config);
     let copy = Copy {
@@ -121,7 +128,7 @@ pub(crate) fn format(config: &Config) -> Vec<(FileName, Vec<u8>)> {
 }
 
 impl Store {
-    /// Starts a boot.
+    /// Starts recovery.
     pub(crate) fn boot(config: &Config, disk: &mut Disk<'_>) -> Self {
         let identity = Identity::of(config);
         let sectors = sectors_of(config);
@@ -136,18 +143,18 @@ impl Store {
         }
     }
 
-    /// Takes a completion.
+    /// Handles the completion of a disk operation.
     pub(crate) fn on_disk<P: Probe>(
         &mut self,
         now: Now,
         op: OpId,
-        ended: Ended,
+        result: Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
-        disk.on_disk(now.mono, op, &ended);
+        disk.on_disk(now.mono, op, &result);
         match &mut self.phase {
-            Phase::Reading(recovery) => match recovery.on_disk(now, op, ended, disk, probe)? {
+            Phase::Reading(recovery) => match recovery.on_disk(now, op, result, disk, probe)? {
                 Ok(found) if !found.needs_durable_names() => {
                     self.open(found, disk, probe);
                     None
@@ -167,7 +174,7 @@ impl Store {
                 }
             },
             Phase::Settling { sync, backoff, .. } => {
-                match ended {
+                match result {
                     _ if *sync != op => {}
                     Ok(_) => self.settle(disk, probe),
                     Err(_) => backoff.wait(now.mono),
@@ -178,12 +185,12 @@ impl Store {
                 open,
                 part,
                 names_sync,
-                log,
-                promise,
-                litter,
+                is_log_durable,
+                is_promise_durable,
+                obsolete,
                 ..
             } => {
-                if ended == Err(DiskError::NoSpace) {
+                if result == Err(DiskError::NoSpace) {
                     if let Some(part) = part.take() {
                         disk.remove(name(fetched::PREFIX, part));
                     }
@@ -193,28 +200,28 @@ impl Store {
                     }
                     names_sync.get_or_insert_with(|| disk.submit(DiskOp::SyncDir));
                 }
-                if names_sync.take_if(|sync| *sync == op).is_some() && ended.is_ok() {
+                if names_sync.take_if(|sync| *sync == op).is_some() && result.is_ok() {
                     open.keep_newest_snapshot_only(disk);
-                    // Later segments may void groups until the new segment does.
+                    // The cuts in later segments stay necessary until the new segment is durable.
                     let first = open.archive.newest().1.segment;
                     let is_unused = |file: &mut FileName| {
                         number_in(*file, "log-").is_none_or(|segment| segment < first)
                     };
-                    litter
+                    obsolete
                         .extract_if(.., is_unused)
                         .for_each(|file| disk.remove(file));
                 }
-                match open.on_disk(now, op, &ended, disk, probe)? {
-                    Told::Promised(_) => *promise = true,
-                    _ => *log = true,
+                match open.on_disk(now, op, &result, disk, probe)? {
+                    Told::Promised(_) => *is_promise_durable = true,
+                    _ => *is_log_durable = true,
                 }
-                let all = *log && *promise;
-                if probe.flip(Bug::ReadyBeforeLogReopens, all, *promise) {
+                let is_ready = *is_log_durable && *is_promise_durable;
+                if probe.flip(Bug::ReadyBeforeLogReopens, is_ready, *is_promise_durable) {
                     contract!(
                         probe,
                         NothingIsPendingOnceReady,
                         open.writer.is_idle(),
-                        "takes part while its log is still written anew"
+                        "the node became ready before the first segment of this boot was durable"
                     );
                     self.ready(now, disk)
                 } else {
@@ -222,22 +229,24 @@ impl Store {
                 }
             }
             Phase::Ready(open) => {
-                if ended == Err(DiskError::NoSpace) {
-                    // The next `poll` decides whether the log or a snapshot gets the released space.
+                if result == Err(DiskError::NoSpace) {
+                    // The next `poll` decides whether the log or a snapshot gets the released
+                    // space.
                     open.writer.pause();
                 }
-                let told = open.on_disk(now, op, &ended, disk, probe);
-                if let Some(Told::Halt(_)) = told {
+                let event = open.on_disk(now, op, &result, disk, probe);
+                if let Some(Told::Halt(_)) = event {
                     let reread = open.repair.as_mut().and_then(Repair::reread);
                     self.unsupported = reread.and_then(|reread| reread.unsupported());
                 }
-                told
+                event
             }
             Phase::Stopped => None,
         }
     }
 
-    /// Returns news that no single completion reports. Call it after each step, until it returns `None`.
+    /// Returns an event that no single completion reports. The node calls this after each step,
+    /// until it returns `None`.
     #[inline]
     pub(crate) fn poll<P: Probe>(
         &mut self,
@@ -252,14 +261,14 @@ impl Store {
             .or_else(|| open.manage_space(compaction, disk, probe))
     }
 
-    /// Takes the size of the replica's open slots, in answer to [`Told::MeasureOpenSlots`].
+    /// Receives the size of the replica's open slots, in answer to [`Told::MeasureOpenSlots`].
     pub(crate) fn on_open_bytes(&mut self, bytes: u64) {
         if let Phase::Ready(open) = &mut self.phase {
             open.plan_rewrite(bytes);
         }
     }
 
-    /// Does what was put off until now.
+    /// Runs the retries and scrub reads that are due.
     pub(crate) fn on_deadline<P: Probe>(&mut self, now: Now, disk: &mut Disk<'_>, probe: &mut P) {
         disk.on_deadline(now.mono);
         match &mut self.phase {
@@ -283,7 +292,7 @@ impl Store {
         }
     }
 
-    /// When the files want to be woken.
+    /// Returns the time at which [`Self::on_deadline`] must next be called.
     #[inline]
     pub(crate) fn deadline(&self) -> Option<Mono> {
         let [log, promises, snapshots, scrubbing] = self.alarms();
@@ -308,7 +317,8 @@ impl Store {
         }
     }
 
-    /// Holds that nobody waits for long before the next attempt: a disk that works again is used again.
+    /// Asserts that no timer is further away than the maximum backoff or the scrub interval, so
+    /// that a disk that works again is used again promptly.
     pub(crate) fn wakes_in_time<P: Probe>(&self, now: Mono, probe: &P) {
         if !probe.contracts() {
             return;
@@ -319,11 +329,11 @@ impl Store {
             probe,
             DisksAreTriedAgainSoon,
             alarms.iter().flatten().all(|alarm| *alarm <= last),
-            "at {now:?} the files wake up at {alarms:?}"
+            "a storage timer is too far ahead: at {now:?} the storage deadlines are {alarms:?}"
         );
     }
 
-    /// Appends records, oldest first; only once recovery is over.
+    /// Appends records to the log, oldest first. Ignored until recovery has finished.
     pub(crate) fn append<P: Probe>(
         &mut self,
         records: impl Iterator<Item = Record>,
@@ -336,14 +346,15 @@ impl Store {
         }
     }
 
-    /// The records that are appended next make up for earlier ones; only once recovery is over.
+    /// Notes that the next records supersede earlier ones. Ignored until recovery has finished.
     pub(crate) fn rewrites(&mut self, rewritten: Rewritten) {
         if let Phase::Ready(open) = &mut self.phase {
             open.writer.rewrites(rewritten);
         }
     }
 
-    /// Makes a promise durable; told at once when it is already. Only once recovery is over.
+    /// Makes a promise durable, and reports it at once if it already is. Ignored until recovery has
+    /// finished.
     pub(crate) fn promise<P: Probe>(
         &mut self,
         ballot: Ballot,
@@ -358,8 +369,8 @@ impl Store {
             .map(|Kept(ballot)| Told::Promised(ballot))
     }
 
-    /// Makes a snapshot durable, in place of one that is not yet, and cuts the log behind it; only once
-    /// recovery is over.
+    /// Makes a snapshot durable and then compacts the log. Cancels a snapshot that is still being
+    /// written. Ignored until recovery has finished.
     pub(crate) fn save<P: Probe>(
         &mut self,
         snapshot: Snapshot,
@@ -372,7 +383,8 @@ impl Store {
         }
     }
 
-    /// Keeps parts of a snapshot that a peer sends; only once recovery is over.
+    /// Stores a chunk of a peer's snapshot. Ignored until recovery has finished, and while disk
+    /// space is low.
     pub(crate) fn keep(&mut self, part: &Part, disk: &mut Disk<'_>) {
         if let Phase::Ready(open) = &mut self.phase
             && !open.space.is_low()
@@ -381,7 +393,7 @@ impl Store {
         }
     }
 
-    /// Holds what is true between any two steps.
+    /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
         let open = match &self.phase {
             Phase::Opening { open, .. } => open,
@@ -399,11 +411,11 @@ impl Store {
             probe,
             WhatIsDamagedDoesNotCount,
             open.ruins.iter().all(|ruin| !open.archive.counts(*ruin)),
-            "a damaged snapshot counts as one that is kept"
+            "a corrupt snapshot is counted among the retained snapshots"
         );
     }
 
-    /// The files that there are, or may be, as far as they are known; none before recovery is over.
+    /// Returns the files in use that exist or may exist, or `None` until recovery has finished.
     pub(crate) fn known_files(&self) -> Option<Vec<FileName>> {
         let Phase::Ready(open) = &self.phase else {
             return None;
@@ -423,28 +435,28 @@ impl Store {
         Some(files.chain(ruins.iter().copied()).collect())
     }
 
-    /// The record that this version cannot decode, if one stopped recovery.
+    /// Returns the record that this version cannot decode, if one stopped recovery.
     pub(crate) const fn unsupported(&self) -> Option<Unsupported> {
         self.unsupported
     }
 
-    /// Whether all records and promises that were asked for are durable.
+    /// Whether all requested records and promises are durable.
     pub(crate) fn is_idle(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open) if open.writer.is_idle() && open.keeper.is_idle())
     }
 
-    /// Whether a file is damaged that only another snapshot makes up for, and that was told.
+    /// Whether a corrupt file awaits a new snapshot, and the replica has been asked to take one.
     pub(crate) const fn needs_snapshot(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open) if !open.ruins.is_empty() && open.damaged.is_empty())
     }
 
-    /// Whether a snapshot is on its way to the disk, or waits for another attempt.
+    /// Whether a snapshot is being written, awaits a retry, or has yet to be reported as saved.
     pub(crate) const fn saves(&self) -> bool {
         matches!(&self.phase, Phase::Ready(open)
             if open.archive.saves() || matches!(open.repair, Some(Repair::Confirming { .. })))
     }
 
-    /// Roughly the bytes that are held for the files.
+    /// Returns the approximate memory held by the store's buffers, in bytes.
     pub(crate) fn accounted_bytes(&self) -> u64 {
         match &self.phase {
             Phase::Reading(recovery) => recovery.accounted_bytes(),
@@ -456,7 +468,7 @@ impl Store {
         }
     }
 
-    /// All names are durable, so the spent files can make room at once.
+    /// Removes the superseded segments and opens the store, once the directory fsync has succeeded.
     fn settle<P: Probe>(&mut self, disk: &mut Disk<'_>, probe: &mut P) {
         let Phase::Settling { found, .. } = std::mem::replace(&mut self.phase, Phase::Stopped)
         else {
@@ -492,27 +504,16 @@ impl Store {
             lost,
             lost_is_chosen,
         };
-        let carried = !log.above.is_empty();
-        let above = if probe.flip(Bug::RecoveredTailNotRewritten, false, carried) {
-            [].into()
-        } else {
-            Arc::from(log.above)
-        };
-        let wider = self.grid != Grid::SECTORS;
-        let grid = if probe.flip(Bug::GroupsShareABlock, false, wider) {
-            Grid::SECTORS
-        } else {
-            self.grid
-        };
         let start = Start {
             identity: self.identity,
             sectors: self.sectors,
-            grid,
+            grid: injected::groups_share_a_block(self.grid, probe),
             number,
             synced: log.synced,
             cut: log.cut,
-            above,
-            // The last boot may have released the reserve, and a full-size segment would take that room.
+            above: injected::recovered_tail_not_rewritten(log.above, probe).into(),
+            // The last boot may have released the reserve, and a full-size segment would take that
+            // room.
             begins_small: log.extents.len() > 1,
             extents: log.extents,
             is_provisional: lost.is_some(),
@@ -520,15 +521,10 @@ impl Store {
         let kept = if lost.is_some() { &[] } else { &snapshots[..] };
         let archive = Archive::open(self.identity, number, kept);
         let writer = Writer::open(start, disk, probe);
-        let written = if probe.flip(Bug::IncarnationNotKept, true, false) {
-            incarnation
-        } else {
-            copy.incarnation
-        };
         let old_end = lost.map(|_| copy.synced);
         let keeper = Keeper::open(
             Copy {
-                incarnation: written,
+                incarnation: injected::incarnation_not_kept(incarnation, &copy, probe),
                 synced: old_end.unwrap_or_else(|| writer.synced_end()),
                 ..copy
             },
@@ -549,11 +545,11 @@ impl Store {
                 repair: old_end.map(|old_end| Repair::Provisional { old_end, reread }),
             },
             recovered,
-            litter,
+            obsolete: litter,
             part,
             names_sync: None,
-            log: false,
-            promise: false,
+            is_log_durable: false,
+            is_promise_durable: false,
         };
     }
 
@@ -561,14 +557,14 @@ impl Store {
         let Phase::Opening {
             mut open,
             recovered,
-            litter,
+            obsolete,
             part,
             ..
         } = std::mem::replace(&mut self.phase, Phase::Stopped)
         else {
             return None;
         };
-        for file in litter {
+        for file in obsolete {
             disk.remove(file);
         }
         let durable = recovered.snapshot.as_ref().map(|durable| durable.below);
@@ -576,12 +572,13 @@ impl Store {
         if let Some(part) = part {
             open.fetched.read(part, disk);
         }
-        // Who has lost its log is repaired first.
+        // A lost log is handled by the repair, which ends with a snapshot of its own.
         if recovered.lost.is_none() {
             open.damaged.clone_from(&open.ruins);
         }
         if !open.damaged.is_empty() {
-            // What a snapshot is wanted for is told as an operation ends, and there may be no other for long.
+            // Corruption is only reported from a completion, and an idle node may have none for a
+            // long time.
             disk.submit(DiskOp::SyncDir);
         }
         open.scrubber.wait(now.mono);
@@ -593,6 +590,7 @@ impl Store {
     }
 }
 
+mod injected;
 mod open;
 mod repair;
 mod space;
@@ -609,8 +607,8 @@ mod tests {
     use crate::probe::Full;
     use crate::time::Wall;
 
-    /// Breaks something of files in good order, and looks.
-    fn broken(act: impl FnOnce(&mut Open)) {
+    /// Checks the invariants of a recovered store before and after `act` modifies it.
+    fn check_after(act: impl FnOnce(&mut Open)) {
         let config = Config {
             scrub_interval: Span(1),
             ..Config::new(ClusterId(1), NodeId(0), 3)
@@ -624,33 +622,33 @@ mod tests {
         let mut store = Store::boot(&config, &mut Disk::new(&mut ops, &mut out));
         while !matches!(store.phase, Phase::Ready(_)) {
             let Output::Disk { op, what } = out.remove(0) else {
-                panic!("a store asks only for disk operations");
+                panic!("expected only disk operations");
             };
-            let ended = files.run(&what);
+            let result = files.run(&what);
             let mut disk = Disk::new(&mut ops, &mut out);
-            store.on_disk(now, op, ended, &mut disk, &mut probe);
+            store.on_disk(now, op, result, &mut disk, &mut probe);
         }
-        let looked = |store: &Store| {
+        let check = |store: &Store| {
             store.holds_together(&probe);
             store.wakes_in_time(now.mono, &probe);
         };
-        looked(&store);
+        check(&store);
         if let Phase::Ready(open) = &mut store.phase {
             act(open);
         }
-        looked(&store);
+        check(&store);
     }
 
     #[test]
     #[should_panic(expected = "contract DisksAreTriedAgainSoon")]
-    fn a_disk_that_is_left_alone_for_long_breaks_a_contract() {
-        broken(|open| open.scrubber.wait(Mono(1 << 60)));
+    fn distant_storage_timer_fails_an_assertion() {
+        check_after(|open| open.scrubber.wait(Mono(1 << 60)));
     }
 
     #[test]
     #[should_panic(expected = "contract WhatIsDamagedDoesNotCount")]
-    fn a_damaged_snapshot_that_is_kept_breaks_a_contract() {
-        broken(|open| {
+    fn retaining_a_corrupt_snapshot_fails_an_assertion() {
+        check_after(|open| {
             let filed = Filed {
                 number: 7,
                 base: Base::default(),
@@ -663,8 +661,8 @@ mod tests {
     }
 
     #[test]
-    fn what_has_come_of_a_snapshot_gives_way_when_there_is_no_room() {
-        broken(|open| {
+    fn full_disk_removes_the_partly_received_snapshot() {
+        check_after(|open| {
             let of = Name {
                 below: Slot(9),
                 length: 100,
@@ -675,8 +673,8 @@ mod tests {
             let mut disk = Disk::new(&mut ops, &mut out);
             open.fetched.keep(&Part { of, at, bytes }, &mut disk);
             assert!(open.fetched.file().is_some());
-            let (now, ended) = (Now::default(), Err(DiskError::NoSpace));
-            open.on_disk(now, OpId(99), &ended, &mut disk, &mut Full::default());
+            let (now, result) = (Now::default(), Err(DiskError::NoSpace));
+            open.on_disk(now, OpId(99), &result, &mut disk, &mut Full::default());
             assert_eq!(open.fetched.file(), None);
         });
     }

@@ -1,11 +1,11 @@
-//! The files while the node runs: who takes a completion, and what becomes of what is damaged.
+//! The store after its files have been read: routes disk completions to the components, and
+//! replaces corrupt files.
 
 use synod_port::files::{DiskError, FileName, OpId};
 
-use super::Told;
 use super::repair::Repair;
 use super::space_state::Space;
-use crate::bugs::Bug;
+use super::{Told, injected};
 use crate::contract;
 use crate::fact::Fact;
 use crate::ids::Lsn;
@@ -19,6 +19,7 @@ use crate::log::writer::{Writer, Wrote};
 use crate::probe::Probe;
 use crate::time::{Mono, Now};
 
+/// The components of a store that has read its files.
 #[derive(Clone, Debug)]
 pub(super) struct Open {
     pub(super) writer: Writer,
@@ -26,9 +27,10 @@ pub(super) struct Open {
     pub(super) archive: Archive,
     pub(super) fetched: Fetched,
     pub(super) scrubber: Scrubber,
-    /// What a snapshot is still to make up for.
+    /// Corrupt files for which the replica has not been asked for a snapshot yet.
     pub(super) damaged: Vec<FileName>,
-    /// Files of a damaged log, and damaged snapshots, which go once a snapshot makes up for them.
+    /// Corrupt snapshots and the files of a corrupt log. They are removed once a new snapshot is
+    /// durable.
     pub(super) ruins: Vec<FileName>,
     pub(super) repair: Option<Repair>,
     pub(super) space: Space,
@@ -39,25 +41,26 @@ impl Open {
         &mut self,
         now: Now,
         op: OpId,
-        ended: &Ended,
+        result: &Ended,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
-        // `on_no_space` removes these two files, and would wait forever for an operation that has just ended.
-        if let Some((of, bytes)) = self.fetched.on_disk(op, ended, disk) {
+        // These two components go first. `on_no_space` removes their files, and would wait forever
+        // for an operation that has just completed.
+        if let Some((of, bytes)) = self.fetched.on_disk(op, result, disk) {
             return Some(Told::Begun(of, bytes));
         }
-        self.space.reserve.on_disk(now.mono, op, ended, disk);
-        if *ended == Err(DiskError::NoSpace) {
+        self.space.reserve.on_disk(now.mono, op, result, disk);
+        if *result == Err(DiskError::NoSpace) {
             self.on_no_space(disk);
         }
-        if let Some(wrote) = self.writer.on_disk(now, op, ended, disk, probe) {
-            // Nothing else tells of a last segment that is gone.
+        if let Some(written) = self.writer.on_disk(now, op, result, disk, probe) {
+            // Only the promise can reveal the loss of the last segment.
             if self.writer.has_begun_another() {
                 self.space.check_at = 0;
                 self.keeper.note(self.synced_end(), disk, probe);
             }
-            return Some(match wrote {
+            return Some(match written {
                 Wrote::Opened => Told::Durable(Lsn(0)),
                 Wrote::Durable(lsn) => {
                     self.writer.let_go(lsn);
@@ -65,18 +68,18 @@ impl Open {
                 }
             });
         }
-        if let Some(Kept(ballot)) = self.keeper.on_disk(now, op, ended, disk, probe) {
+        if let Some(Kept(ballot)) = self.keeper.on_disk(now, op, result, disk, probe) {
             return Some(Told::Promised(ballot));
         }
-        if let Some(cold) = self.scrubber.on_disk(now.mono, op, ended) {
+        if let Some(cold) = self.scrubber.on_disk(now.mono, op, result) {
             return self.replace(cold, disk, probe);
         }
         if let Some(repair) = &mut self.repair
-            && let Some(told) = repair.on_disk(now, op, ended, disk, probe)
+            && let Some(event) = repair.on_disk(now, op, result, disk, probe)
         {
-            return Some(told);
+            return Some(event);
         }
-        let Some(archived) = self.archive.on_disk(now, op, ended, disk, probe) else {
+        let Some(archived) = self.archive.on_disk(now, op, result, disk, probe) else {
             return self.tell_of_damage();
         };
         self.space.check_at = 0;
@@ -87,7 +90,7 @@ impl Open {
             probe,
             EachSnapshotHasItsLog,
             self.writer.begins_at() <= oldest,
-            "the log begins at {:?}, and the older snapshot needs it from {oldest:?} on",
+            "the log starts at {:?}, but the oldest snapshot needs it from {oldest:?} onwards",
             self.writer.begins_at()
         );
         for file in self.ruins.drain(..) {
@@ -104,7 +107,7 @@ impl Open {
         None
     }
 
-    /// The end of the log that the promise is to describe.
+    /// Returns the end of the log that the promise must record.
     pub(super) fn synced_end(&self) -> SyncedEnd {
         let old_end = self.repair.as_ref().and_then(Repair::old_end);
         old_end.unwrap_or_else(|| self.writer.synced_end())
@@ -117,7 +120,7 @@ impl Open {
         Some(Told::Saved(below))
     }
 
-    /// Reads on, when it is time for it.
+    /// Submits the scrubber's next read if it is due.
     pub(super) fn scrub(&mut self, now: Mono, disk: &mut Disk<'_>) {
         let (writer, keeper, archive) = (&self.writer, &self.keeper, &self.archive);
         let all = || {
@@ -127,50 +130,48 @@ impl Open {
         self.scrubber.on_deadline(now, all, disk);
     }
 
-    /// A file is damaged, if it is still there: another takes its place.
+    /// Starts to replace a file that the scrubber found corrupt, unless it is no longer in use.
     fn replace<P: Probe>(
         &mut self,
         Cold { file, holds }: Cold,
         disk: &mut Disk<'_>,
         probe: &mut P,
     ) -> Option<Told> {
-        let is_there = match holds {
+        let is_in_use = match holds {
             Holds::Promise(writes) => self.keeper.replace(file, writes, disk, probe),
             Holds::Segment(..) if self.writer.drop_spare(file, disk, probe) => true,
             Holds::Segment(..) => {
-                let is_there = self.writer.leave(file, disk, probe);
-                if is_there {
+                let is_in_use = self.writer.leave(file, disk, probe);
+                if is_in_use {
                     self.miss(file);
                 }
-                if probe.flip(Bug::DamagedSegmentGoesFirst, false, is_there) {
-                    disk.remove(file);
-                }
-                is_there
+                injected::damaged_segment_goes_first(file, is_in_use, disk, probe);
+                is_in_use
             }
             Holds::Snapshot(..) => {
-                let is_there = self.archive.distrust(file);
-                if is_there {
+                let is_in_use = self.archive.distrust(file);
+                if is_in_use {
                     self.miss(file);
                 }
-                self.ruins.extend(is_there.then_some(file));
-                is_there
+                self.ruins.extend(is_in_use.then_some(file));
+                is_in_use
             }
         };
-        if is_there {
+        if is_in_use {
             probe.fact(|| Fact::FoundDamage(file));
         }
         self.tell_of_damage()
     }
 
-    /// A snapshot is to make up for this file.
+    /// Notes that `file` needs a snapshot to replace it.
     fn miss(&mut self, file: FileName) {
         if !self.damaged.contains(&file) {
             self.damaged.push(file);
         }
     }
 
-    /// A snapshot makes up for what is damaged once the log goes on elsewhere: it would need the damaged
-    /// segment itself before.
+    /// Requests a snapshot that makes the corrupt files unnecessary. Waits until the log has left a
+    /// corrupt segment, because an earlier snapshot would still depend on that segment.
     fn tell_of_damage(&mut self) -> Option<Told> {
         let writer = &self.writer;
         if self.damaged.iter().any(|file| writer.ends_in(*file)) {

@@ -1,4 +1,4 @@
-//! What is true of the writer between any two steps, and which files it knows of.
+//! The writer's invariants, and the queries that check it from outside.
 
 use synod_port::files::FileName;
 
@@ -9,15 +9,15 @@ use crate::log::segment::{log_name, tmp_name};
 use crate::probe::Probe;
 
 impl Writer {
-    /// Holds the lemmas.
+    /// Asserts the invariants that hold between steps.
     pub(crate) fn holds_together<P: Probe>(&self, probe: &P) {
-        let waits = self.rescue.is_some() || self.active.is_none() || !self.queue.is_empty();
-        let acts = self.flight.is_some() || self.making.is_some();
+        let has_work = self.rescue.is_some() || self.active.is_none() || !self.queue.is_empty();
+        let is_busy = self.flight.is_some() || self.making.is_some();
         contract!(
             probe,
             WhatIsToBeWrittenIsSeenTo,
-            !waits || acts || self.is_paused || self.backoff.until().is_some(),
-            "{} records wait, and nothing is written, prepared or waited for",
+            !has_work || is_busy || self.is_paused || self.backoff.until().is_some(),
+            "the log has work and {} queued records, but no write, new segment or retry is pending",
             self.queue.len()
         );
         let last = self.extents.last().map(|extent| extent.base.segment);
@@ -25,27 +25,28 @@ impl Writer {
             probe,
             TheSpareComesNext,
             self.spare.is_none_or(|spare| Some(spare.segment) > last),
-            "the log is in segment {}, and an older one is to come next",
+            "the spare segment is not newer than the active segment {}",
             OrNothing(last)
         );
     }
 
-    /// The files that it has, or may have: what is being prepared has one of two names.
+    /// Returns the segment files that exist or may exist. A segment that is being prepared is
+    /// listed under both of its names.
     pub(crate) fn files(&self) -> impl Iterator<Item = FileName> {
         let used = self.extents.iter().map(|extent| extent.base.segment);
-        let made = self.making.iter().map(|making| making.number);
+        let preparing = self.making.iter().map(|making| making.number);
         let next = self.spare.iter().map(|spare| spare.file);
-        let half_made = made.clone().map(tmp_name);
+        let temporary = preparing.clone().map(tmp_name);
         let kept = self
             .rescue
             .iter()
             .flat_map(|it| it.attempts.iter().copied());
-        let next = next.chain(half_made).chain(kept);
-        used.chain(made).map(log_name).chain(next)
+        let next = next.chain(temporary).chain(kept);
+        used.chain(preparing).map(log_name).chain(next)
     }
 
-    /// The first group of the last segment that has a synced one: from then on the segment is missed when it
-    /// is gone.
+    /// Returns the first group of the last segment that has a synced group. The promise must record
+    /// at least this group, so that recovery detects the loss of the segment.
     pub(crate) fn last_begun(&self) -> Option<u64> {
         let mut first = self.extents.iter().map(|extent| extent.base.group);
         first.rfind(|group| *group <= self.synced)
@@ -60,8 +61,8 @@ mod tests {
     use crate::log::disk::{Disk, Ops};
     use crate::probe::Full;
 
-    /// Breaks something of a writer in good order, and looks.
-    fn broken(act: impl FnOnce(&mut Writer)) {
+    /// Checks the invariants of a new writer before and after `act` modifies it.
+    fn check_after(act: impl FnOnce(&mut Writer)) {
         let (mut ops, mut out, mut probe) = (Ops::default(), Vec::new(), Full::default());
         let mut disk = Disk::new(&mut ops, &mut out);
         let mut writer = Writer::open(start(), &mut disk, &mut probe);
@@ -72,14 +73,14 @@ mod tests {
 
     #[test]
     #[should_panic(expected = "contract WhatIsToBeWrittenIsSeenTo")]
-    fn a_log_that_nobody_goes_on_with_breaks_a_contract() {
-        broken(|writer| writer.making = None);
+    fn stalled_writer_fails_an_assertion() {
+        check_after(|writer| writer.making = None);
     }
 
     #[test]
     #[should_panic(expected = "contract TheSpareComesNext")]
-    fn a_spare_that_a_later_segment_cuts_breaks_a_contract() {
-        broken(|writer| {
+    fn spare_older_than_the_active_segment_fails_an_assertion() {
+        check_after(|writer| {
             writer.enter(5);
             writer.spare = Some(Place {
                 segment: 4,
