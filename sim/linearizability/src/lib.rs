@@ -5,6 +5,7 @@ pub mod history;
 #[doc(hidden)]
 pub mod released;
 
-/// The path of this file as panic locations spell it. The simulator uses it to recognise its own panics.
+/// The path of this file as panic locations spell it. The simulator uses it to recognise its own
+/// panics.
 #[doc(hidden)]
 pub const ROOT_FILE: &str = file!();

@@ -1,9 +1,8 @@
-//! The reads of audits: many forks of one history, in each of which every key is read once more,
-//! after everything else.
+//! Checks the final reads of audits. Each audit forks the run and reads every key once, after all
+//! other operations.
 //!
-//! All that such a read adds to its key is the value that it saw. So a key is judged once for each
-//! value, however many forks saw it; each time it is its whole history that is judged, with the
-//! read at its end.
+//! Such a read adds only its value to the history of its key. So each (key, value) pair is checked
+//! once, over the key's whole history, and the verdict is reused for other forks.
 
 use std::collections::BTreeMap;
 
@@ -16,19 +15,19 @@ use crate::history::operation::Text;
 use crate::history::recorded::{History, Place, What};
 use crate::history::values::{ABSENT, Val};
 
-/// A history that has ended but for one read of each key.
+/// Checks candidate final reads against a finished history.
 pub struct Aftermath {
     history: History,
     by_key: ByKey,
-    /// Later than everything in the history.
+    /// A time later than every event in the history.
     after: u64,
-    /// What is settled, by the names of the key and of the value that was read.
+    /// The cached verdicts, by key and value read.
     answers: BTreeMap<(Val, Val), Answer>,
     renumber: Renumber,
 }
 
 impl Aftermath {
-    /// Before any read. Operations of this history that are open stay unknown.
+    /// Takes a snapshot of `online`. Its pending operations count as indeterminate.
     #[must_use]
     pub fn of(online: &Online) -> Self {
         let history = online.history();
@@ -42,8 +41,8 @@ impl Aftermath {
         }
     }
 
-    /// Whether the key is linearizable when this value is read last. The place is the read's own in
-    /// the log, if it has one; it helps to decide fast and is never trusted.
+    /// Checks the history of `key` followed by a read that returns `value`. `place` is the read's
+    /// log position, which speeds up the check and is never trusted.
     pub fn judge(
         &mut self,
         key: &Text,
@@ -58,7 +57,7 @@ impl Aftermath {
             return answer.clone();
         }
         let answer = self.judge_anew(name, value, place, budget);
-        // Another fork's place may decide what this one's did not.
+        // Do not cache an unknown verdict: another fork's log position may decide it.
         if !matches!(answer, Answer::Unknown(_)) {
             self.answers.insert((name, value), answer.clone());
         }
@@ -120,7 +119,7 @@ mod tests {
     use crate::checker::online::tests::replayed;
     use crate::history::operation::{Action, Call, Return};
 
-    /// The whole history with that read at its end, judged in one go.
+    /// Returns whether the whole history is linearizable with this read appended.
     fn in_one_go(online: &Online, key: &Text, value: Option<&Text>, place: Option<Place>) -> bool {
         let (mut fork, process) = (online.clone(), u64::MAX);
         fork.invoke(
@@ -141,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_after_everything_is_judged_as_if_it_were_part_of_the_history() {
+    fn final_read_gets_the_verdict_of_the_extended_history() {
         let mut answers = [0; 2];
         for seed in 0..12 {
             let unknown = if seed % 2 == 0 { 9 } else { 0 };
@@ -193,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_without_a_place_is_helped_by_the_places_of_the_others() {
+    fn final_read_without_a_log_position_still_uses_the_log_order() {
         let history = generate(Shape {
             values: Some(20),
             places: true,
@@ -201,7 +200,7 @@ mod tests {
         });
         let last = history.operations.iter().max_by_key(|one| one.place);
         let Some(What::Write(value) | What::Read(value)) = last.and_then(|last| last.what()) else {
-            panic!("all read or write");
+            panic!("the history has only reads and writes");
         };
         let [key, value] = [history.keys[0], value].map(|it| Text::from(history.values.bytes(it)));
         let budget = Budget {
@@ -214,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_nobody_touched_is_absent() {
+    fn untouched_key_must_read_as_absent() {
         let mut aftermath = Aftermath::of(&Online::new());
         let (key, value) = (Text::from(&b"k"[..]), Text::from(&b"v"[..]));
         assert_eq!(

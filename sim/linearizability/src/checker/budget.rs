@@ -1,21 +1,21 @@
-//! What finding a verdict may cost: steps and bytes, counted and never timed, so that a verdict
-//! depends on no machine.
+//! Limits on the work and memory of a check. Both are counted rather than measured, so a verdict is
+//! the same on every machine.
 
 use std::fmt;
 
-/// How much may be spent before nothing is said.
+/// The limits beyond which a check gives up and reports an unknown verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Budget {
-    /// Steps of the specification that may be tried. Operations that are compared count as well, a
-    /// few of them as one step.
+    /// The maximum number of steps. A step is one application of the specification, or 16
+    /// comparisons between operations.
     pub steps: u64,
-    /// Bytes that both searches together may take at one moment, with the room that they make for
-    /// more; the history is not counted. They share it: a search that is alone may take all.
+    /// The maximum memory of the searches in bytes, including spare capacity but not the history.
+    /// The two searches share this limit; if only one is running, it may use all of it.
     pub bytes: usize,
 }
 
 impl Default for Budget {
-    /// Half a minute and three quarters of a gigabyte.
+    /// Returns 400 million steps (about 30 seconds) and 768 MiB.
     fn default() -> Self {
         Self {
             steps: 400_000_000,
@@ -24,20 +24,20 @@ impl Default for Budget {
     }
 }
 
-/// What was used up.
+/// The limit of a [`Budget`] that was exceeded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Exhausted {
-    /// More steps were needed.
+    /// The step limit.
     Steps,
-    /// More bytes were needed.
+    /// The memory limit.
     Bytes,
 }
 
 impl fmt::Display for Exhausted {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::Steps => "it took more steps than its budget allows",
-            Self::Bytes => "it took more memory than its budget allows",
+            Self::Steps => "the step budget was exhausted",
+            Self::Bytes => "the memory budget was exhausted",
         })
     }
 }

@@ -1,4 +1,4 @@
-//! The algorithms one after another: the cheapest that can decide does.
+//! Checks one register by trying the algorithms from cheapest to most expensive.
 
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::contradiction::Contradiction;
@@ -13,54 +13,54 @@ use crate::checker::turns::InTurn;
 use crate::checker::witness::{Refuted, log_order, replay};
 use crate::checker::zones::{Zones, zones};
 
-/// Which algorithm decided.
+/// The algorithm that reached a verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Method {
-    /// The log's own order.
+    /// A replay of the log order.
     Witness = 0,
-    /// Zones of unique values.
+    /// The zone algorithm for unique writes.
     Zones = 1,
     /// The breadth-first search.
     Search = 2,
     /// The depth-first search.
     Depth = 3,
-    /// The unique values of a set or a queue, or a value that nobody made.
+    /// A fast path for a set, queue or counter, or the check for values that were never written.
     Unique = 4,
 }
 
 impl Method {
-    /// Their names, by number.
+    /// The names of the methods, indexed by discriminant.
     pub const NAMES: [&str; 5] = ["witness", "zones", "search", "depth", "unique"];
 }
 
-/// What became of a partition.
+/// The result of checking one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Judged {
-    /// The answer.
+    /// The verdict.
     pub answer: Answer,
-    /// Who gave it.
+    /// The algorithm that reached the verdict.
     pub method: Method,
-    /// Why the log's order is no linearization, where no operation without a place can be the reason. That is
-    /// a finding of its own.
+    /// Why the log order is not a linearization, if operations without a log position cannot be the
+    /// cause. This is a bug even if the history is linearizable.
     pub log: Option<Refuted>,
-    /// How many steps repair and the searches took.
+    /// The steps spent on repairing the log order and on searching.
     pub steps: u64,
-    /// Whether what zones found was found by a search over those values as well.
+    /// Whether a search over the values involved confirmed the zone algorithm's contradiction.
     pub certified: bool,
 }
 
-/// An answer for one partition.
+/// The verdict on one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// There is a linearization.
+    /// The partition is linearizable.
     Linearizable,
-    /// There is none, because of these operations if they are known.
+    /// The partition is not linearizable. Holds the conflicting operations, if they are known.
     NotLinearizable(Option<Contradiction>),
-    /// The budget did not suffice.
+    /// The budget was exhausted.
     Unknown(Exhausted),
 }
 
-/// Tries the log's order if any of it is known, then zones, then the search.
+/// Checks a register: tries the log order if `places` gives one, then zones, then the searches.
 pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budget) -> Judged {
     let (witnessed, spent) = places.map_or((Err(None), 0), |it| by_the_log(partition, it, budget));
     let Err(log) = witnessed else {
@@ -84,8 +84,8 @@ pub fn judge(partition: &Partition<'_>, places: Option<Places<'_>>, budget: Budg
     }
 }
 
-/// Whether the log's order is a witness, as it is or repaired; if not, what is certainly wrong with it. And the steps
-/// that its repair took.
+/// Returns `Ok` if the log order, repaired if necessary, is a linearization. The error holds the
+/// reason if the log order is certainly wrong. Also returns the steps spent on repair.
 fn by_the_log(
     partition: &Partition<'_>,
     places: Places<'_>,
@@ -96,9 +96,10 @@ fn by_the_log(
     if order.is_empty() && steps.iter().any(|step| step.ret != OPEN) {
         return (Err(None), 0);
     }
-    // Machines are cheap to make and large to keep.
+    // A machine is cheap to build but large, so each stage builds its own.
     let mut machine = InTurn::new(RegisterMachine::new(partition), partition);
-    // What has no place may explain a reply, also in ways that repair does not try; a read only by its turn.
+    // An operation without a log position may explain a reply, even in ways that `repair` does not
+    // try. A read can do so only through a program-order constraint.
     let may_explain = |step: &Step, reply: u32| {
         step.call < steps[reply as usize].ret
             && places(step.id).is_none()
@@ -122,7 +123,7 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
             let replayed = replay(&mut machine, &partition.steps, &order);
             debug_assert!(
                 replayed.is_ok() || !partition.turns.is_empty(),
-                "zones give an order that is one, but for turns, which they do not know"
+                "the zone order must be a linearization unless it violates program order"
             );
             if replayed.is_ok() {
                 return Judged {
@@ -136,7 +137,11 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
         }
         Zones::Contradiction(contradiction) => {
             let certified = certified(partition, &contradiction, budget);
-            assert_ne!(certified, Some(false), "{contradiction:?} is none");
+            assert_ne!(
+                certified,
+                Some(false),
+                "a search disproved {contradiction:?}"
+            );
             return Judged {
                 answer: Answer::NotLinearizable(Some(contradiction)),
                 method: Method::Zones,
@@ -148,7 +153,11 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
         Zones::Inapplicable => {
             if let Some(contradiction) = refuted(partition) {
                 let certified = certified(partition, &contradiction, budget);
-                assert_ne!(certified, Some(false), "{contradiction:?} is none");
+                assert_ne!(
+                    certified,
+                    Some(false),
+                    "a search disproved {contradiction:?}"
+                );
                 return Judged {
                     answer: Answer::NotLinearizable(Some(contradiction)),
                     method: Method::Zones,
@@ -162,8 +171,9 @@ fn without_the_log(partition: &Partition<'_>, budget: Budget) -> Judged {
     searched(&mut machine, partition, budget, without_the_log)
 }
 
-/// Lets both searches decide. Where processes take turns at one time, `judge` looks for an order in
-/// one way in which that can have happened before: there it is found far sooner.
+/// Decides a partition with both searches. If it has program-order constraints, first calls `judge`
+/// with half the steps on the stricter [`Partition::told_apart`], where an order is found much
+/// faster.
 pub(super) fn searched<K: Machine>(
     machine: &mut K,
     partition: &Partition<'_>,
@@ -189,7 +199,7 @@ pub(super) fn searched<K: Machine>(
             if found.part == Part::Depth {
                 machine.stop_pruning();
                 let replayed = replay(machine, &partition.steps, &order);
-                assert_eq!(replayed, Ok(()), "the search gives an order that is one");
+                assert_eq!(replayed, Ok(()), "the search returned an invalid order");
             }
             Answer::Linearizable
         }

@@ -1,21 +1,21 @@
-//! Values that were appended to, taken apart: which whole value, and which appends in which order,
-//! they are made of.
+//! Splits an observed value into the written base value and the appended suffixes that produced it.
 //!
-//! A value tells its history only if it can be read in one way; if it can be read in two, nothing
-//! is said.
+//! The split reveals the order of the appends only if it is unique. An ambiguous value gives no
+//! result.
 
 use crate::checker::partition::Partition;
 use crate::history::table::Table;
 use crate::history::values::{ABSENT, Val};
 
-/// The parts that values are made of, each made by one operation.
+/// The base values and suffixes of a partition, each written by exactly one operation.
 pub struct Chains<'a> {
     bases: Parts<'a>,
     tails: Parts<'a>,
-    /// Whether the value at the start counts as empty, so that appends alone make a value.
+    /// Whether the initial value is empty, so that appends alone can produce a value.
     empty_start: bool,
     initial: Val,
-    /// By value: where its path stands in `paths`; nothing yet if both are zero.
+    /// For each value, the range of its cached path in `paths`, or `(0, 0)` if it is not parsed
+    /// yet.
     known: Vec<(usize, usize)>,
     paths: Vec<u32>,
 }
@@ -24,12 +24,12 @@ pub struct Chains<'a> {
 struct Parts<'a> {
     parts: Vec<(&'a [u8], u32)>,
     table: Table,
-    /// Their lengths, ascending.
+    /// The distinct lengths of the parts, in ascending order.
     lengths: Vec<usize>,
 }
 
 impl<'a> Parts<'a> {
-    /// False if it is there already.
+    /// Adds a part. Returns false if it is already present.
     fn add(&mut self, bytes: &'a [u8], version: u32) -> bool {
         if self.find(bytes).is_some() {
             return false;
@@ -51,11 +51,11 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// A value that can be read in more ways than this many places can go wrong is left alone.
+/// Parsing gives up on a value, treating it as ambiguous, after this many dead ends.
 const DEAD_ENDS: usize = 1000;
 
 impl<'a> Chains<'a> {
-    /// The parts that are there at the start.
+    /// Creates an index that holds only the initial value.
     pub fn new(partition: &Partition<'a>) -> Self {
         let initial = partition.initial;
         let start = partition.bytes(initial);
@@ -75,26 +75,26 @@ impl<'a> Chains<'a> {
         }
     }
 
-    /// Adds a value that was written whole; none if values can no longer be told apart.
+    /// Adds a value that a write or cas stored. Returns `None` if it is empty or a duplicate.
     pub fn add_base(&mut self, bytes: &'a [u8], version: u32, value: Val) -> Option<()> {
         (value != ABSENT && !bytes.is_empty() && self.bases.add(bytes, version)).then_some(())
     }
 
-    /// Adds what was appended; none if values can no longer be told apart.
+    /// Adds an appended suffix. Returns `None` if it is empty or a duplicate.
     pub fn add_tail(&mut self, bytes: &'a [u8], version: u32) -> Option<()> {
         (!bytes.is_empty() && self.tails.add(bytes, version)).then_some(())
     }
 
-    /// The versions that a value went through, the value itself last; empty if nothing can have
-    /// made it, or something must have been appended twice. None if there are several ways to read
-    /// it.
+    /// Returns the versions that led to `value`, ending with its own. The path is empty if the
+    /// value cannot be produced, or only by repeating an append. Returns `None` if the split is
+    /// ambiguous.
     pub fn parse(&mut self, partition: &Partition<'a>, value: Val) -> Option<&[u32]> {
         let at = value.0 as usize;
         if self.known[at] == (0, 0) {
             let start = self.paths.len();
             if value == self.initial {
                 self.paths.push(0);
-                // What is empty at the start cannot be made again, but anything else may be.
+                // An empty initial value cannot be produced again, but any other initial value can.
                 if !self.empty_start && self.readings(partition.bytes(value), start)? {
                     return None;
                 }
@@ -110,7 +110,7 @@ impl<'a> Chains<'a> {
         Some(&self.paths[start..end])
     }
 
-    /// A path in which something stands twice is no path.
+    /// Discards the path at `start` if it contains a version twice.
     fn drop_repeated(&mut self, start: usize) {
         let mut sorted = self.paths[start..].to_vec();
         sorted.sort_unstable();
@@ -119,13 +119,13 @@ impl<'a> Chains<'a> {
         }
     }
 
-    /// Appends the one way to read these bytes to `paths`, if there is one; none if there are two.
-    /// For the value at the start, whose own way stands there already: whether there is another.
+    /// Appends the unique split of `bytes` to `paths`, if there is one, and returns `Some(false)`.
+    /// Returns `None` if the split is ambiguous. For the initial value, whose trivial path is
+    /// already at `start`, returns whether another split exists.
     fn readings(&mut self, bytes: &[u8], start: usize) -> Option<bool> {
         let own = self.paths.len() > start;
         let mut found = 0;
-        // What is still to be tried: how much was read, how long the path was, and the version to
-        // go on with.
+        // A stack of untried branches: (bytes consumed, path length, next version).
         let mut open: Vec<(usize, usize, u32)> = Vec::new();
         let mut dead: Vec<usize> = Vec::new();
         let mut path: Vec<u32> = Vec::new();

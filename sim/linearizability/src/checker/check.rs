@@ -1,4 +1,4 @@
-//! A whole history: key by key, the cheapest first, until one is not linearizable.
+//! Checks a history of registers key by key, smallest key first, and stops at the first violation.
 
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::chain::{Answer, Judged, Method, judge};
@@ -8,44 +8,44 @@ use crate::checker::turns::turns;
 use crate::checker::witness::Refuted;
 use crate::history::recorded::{History, NEVER, Outcome};
 
-/// The answer for a history.
+/// The verdict on a recorded history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
     /// Every key is linearizable.
     Linearizable,
-    /// This key is not.
+    /// This key is not linearizable.
     NotLinearizable {
         /// An index into [`History::keys`].
         key: u32,
     },
-    /// No key is known not to be, but this one took more than the budget.
+    /// No violation was found, but the budget ran out on this key.
     Unknown {
         /// An index into [`History::keys`].
         key: u32,
-        /// What was used up.
+        /// The limit that was exceeded.
         reason: Exhausted,
     },
 }
 
-/// What was found out about a history.
+/// The result of checking a recorded history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Report {
-    /// The answer.
+    /// The verdict.
     pub verdict: Verdict,
-    /// How many keys each algorithm decided, by the number of its [`Method`].
+    /// The number of keys that each algorithm decided, indexed by [`Method`].
     pub methods: [usize; 5],
-    /// A key on which the log's order breaks real time or does not explain a reply, with the
-    /// operations' indices in the history. This is no statement about linearizability.
+    /// The first key whose log order violates real-time order or contradicts a reply. The history
+    /// may still be linearizable.
     pub log: Option<LogBroken>,
-    /// Of a history that is not linearizable: whether a search that knows nothing of zones, over the
-    /// values in question, found the same.
+    /// Whether an independent search over the values involved confirmed a violation that the zone
+    /// algorithm found.
     pub certified: bool,
-    /// What is wrong with it, where that is known: see [`Contradiction::nature`].
+    /// The kind of violation, if it is known. See [`Contradiction::nature`].
     pub nature: Option<&'static str>,
 }
 
 impl Report {
-    /// One key is not linearizable, and that is all that was looked at.
+    /// Returns the report of a check that examined only `key` and found a violation.
     pub(super) fn refuted(key: u32, method: Method) -> Self {
         let mut report = Self {
             verdict: Verdict::NotLinearizable { key },
@@ -55,7 +55,7 @@ impl Report {
         report
     }
 
-    /// Nothing was looked at.
+    /// Returns the report of a check that has examined no key.
     const fn empty() -> Self {
         Self {
             verdict: Verdict::Linearizable,
@@ -67,23 +67,23 @@ impl Report {
     }
 }
 
-/// The log's order is no linearization of a key.
+/// A key whose log order is not a linearization.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogBroken {
     /// An index into [`History::keys`].
     pub key: u32,
-    /// Why; operations are indices into [`History::operations`].
+    /// The reason. Its operations are indices into [`History::operations`].
     pub refuted: Refuted,
 }
 
-/// How many steps each key is given at first.
+/// The step budget of each key in the first round. Each further round multiplies it by 8.
 const FIRST_SLICE: u64 = 4_000_000;
 
-/// The operations of a history by key.
+/// An index of a history's operations by key.
 pub struct ByKey {
-    /// Indices of operations, key after key.
+    /// Operation indices, grouped by key.
     operations: Vec<u32>,
-    /// Where each key's operations end.
+    /// The end of each key's range in `operations`.
     ends: Vec<usize>,
 }
 
@@ -95,7 +95,7 @@ impl ByKey {
         Self::grouped(keys, history.keys.len())
     }
 
-    /// Groups operations by the numbers of their groups.
+    /// Builds the index from the group of each operation. Groups are numbered below `count`.
     pub(super) fn grouped(groups: impl Iterator<Item = u32> + Clone, count: usize) -> Self {
         let mut starts = vec![0usize; count + 1];
         for group in groups.clone() {
@@ -114,12 +114,12 @@ impl ByKey {
         Self { operations, ends }
     }
 
-    /// How many groups there are.
+    /// Returns the number of groups.
     pub(super) fn len(&self) -> u32 {
         u32::try_from(self.ends.len()).expect("keys have 32-bit numbers")
     }
 
-    /// The indices of the operations on a key.
+    /// Returns the indices of the operations on `key`.
     #[must_use]
     pub fn of(&self, key: u32) -> &[u32] {
         let key = key as usize;
@@ -127,7 +127,7 @@ impl ByKey {
         &self.operations[start..self.ends[key]]
     }
 
-    /// A key's operations on a line.
+    /// Returns the partition of the operations on `key`.
     pub fn partition<'h>(
         &self,
         history: &'h History,
@@ -146,7 +146,7 @@ impl ByKey {
         }
     }
 
-    /// A key's operations, as far as they say or do something.
+    /// Returns the operations on `key` that observe or change the register.
     pub fn timed(&self, history: &History, key: u32) -> impl Iterator<Item = Timed> + Clone {
         self.of(key).iter().filter_map(|number| {
             let operation = &history.operations[*number as usize];
@@ -165,8 +165,8 @@ impl ByKey {
     }
 }
 
-/// Checks a history. The budget is that of all keys together: each is given a little at first, and
-/// those that need more are given more once all had their turn.
+/// Checks a history of registers. All keys share the budget: each gets a small slice first, and the
+/// undecided keys are retried with larger slices.
 #[must_use]
 pub fn check(history: &History, budget: Budget) -> Report {
     let by_key = ByKey::new(history);
@@ -186,7 +186,7 @@ pub fn check(history: &History, budget: Budget) -> Report {
     })
 }
 
-/// Judges the keys in turns under one budget, those with the fewest operations first.
+/// Calls `judge` on the keys in rounds under one budget, starting with the fewest operations.
 pub(super) fn over_keys(
     by_key: &ByKey,
     budget: Budget,

@@ -1,64 +1,66 @@
-//! Operations that contradict each other: why a history of values that are written once is not
-//! linearizable, or one of any object in which a value came back that nobody made.
+//! Small sets of conflicting operations that prove a history non-linearizable.
+//!
+//! They are found for registers with unique writes, and for any model in which an operation
+//! observed a value that was never written.
 
 use crate::history::values::Val;
 
-/// Operations that cannot all have happened.
+/// A set of operations whose results cannot all be correct.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Contradiction {
-    /// It found a value that nothing made, or made twice over.
+    /// An operation observed a value that was never written, or that contains one append twice.
     Unwritten {
         /// The operation.
         operation: u32,
     },
-    /// The first must stand before the second, which returned before the first was called.
+    /// The values require `first` to precede `second`, but `second` returned before `first` was
+    /// called.
     Backwards {
-        /// The one that must stand first.
+        /// The operation that must be linearized first.
         first: u32,
-        /// The one that returned too early.
+        /// The operation that returned too early.
         second: u32,
     },
-    /// It found a value in a register, a set or a queue where nobody can have put it by then.
+    /// An operation observed a value in a register, set or queue that no operation can have put
+    /// there by then.
     Unmade {
         /// The operation.
         operation: u32,
-        /// The register; absent for all of a set or a queue. This and the value are those of the
-        /// history.
+        /// The register's key, or [`ABSENT`](crate::history::values::ABSENT) for a set or queue.
         place: Val,
-        /// The value.
+        /// The value. Like `place`, it is an id in the history's values.
         value: Val,
     },
-    /// Two operations made different things of one version.
+    /// Two updates were both applied directly to the same version of the value.
     Forked {
-        /// One of them.
+        /// The first update.
         one: u32,
-        /// The other.
+        /// The second update.
         other: u32,
     },
-    /// Between `from` and `to` one value must have been there all the time, and yet another must
-    /// have been there within that time: the block of `from` and `to` has to stand before that of
-    /// `other_from` and `other_to`, and behind it.
+    /// Two blocks of operations (see [`zones`](super::zones)) must each precede the other: one
+    /// value must have been current from `from` to `to`, but another was current within that time.
     Torn {
-        /// The earliest to return of the first block.
+        /// The first block's earliest operation to return, or `None` for the initial value.
         from: Option<u32>,
-        /// The latest to be called of the first block.
+        /// The first block's latest operation to be called.
         to: u32,
-        /// The earliest to return of the other block.
+        /// The second block's earliest operation to return, or `None` for the initial value.
         other_from: Option<u32>,
-        /// The latest to be called of the other block.
+        /// The second block's latest operation to be called.
         other_to: u32,
     },
-    /// It found another value, while that one must have been there all the time.
+    /// A compare-and-set reported a mismatch, but its expected value was current throughout.
     Differs {
-        /// The operation.
+        /// The failed compare-and-set.
         operation: u32,
-        /// Who saw the value after it.
+        /// A later operation that still observed the expected value.
         witness: u32,
     },
 }
 
 impl Contradiction {
-    /// The operations of it.
+    /// Returns the operations involved.
     #[must_use]
     pub fn operations(&self) -> Vec<u32> {
         match *self {
@@ -88,21 +90,22 @@ impl Contradiction {
         }
     }
 
-    /// What it comes to, in words that are the same for all of its kind.
+    /// Returns a description of the kind of anomaly. It names no values, so it can be part of a
+    /// failure's fingerprint.
     #[must_use]
     pub const fn nature(&self) -> &'static str {
         match self {
             Self::Unwritten { .. } | Self::Unmade { .. } => {
-                "somebody found what nobody wrote, or twice what was written once"
+                "an operation observed a value that was never written, or a duplicated write"
             }
-            Self::Forked { .. } => "two operations followed the same value",
+            Self::Forked { .. } => "two updates were applied to the same version of the value",
             Self::Backwards { .. } | Self::Torn { .. } | Self::Differs { .. } => {
-                "an older value came back"
+                "an operation observed a stale value"
             }
         }
     }
 
-    /// The same with other names for the operations.
+    /// Returns the contradiction with every operation id mapped through `name`.
     #[must_use]
     pub fn map(self, name: impl Fn(u32) -> u32) -> Self {
         match self {

@@ -1,5 +1,5 @@
-//! The sequential specification of a counter, a fast test of the bounds on each read, and the machine
-//! that the searches run.
+//! The sequential specification of a counter, a fast test of the bounds on each read, and the
+//! machine that the searches run.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -32,7 +32,8 @@ impl Counter {
         }
     }
 
-    /// What an operation does or observes, if anything. A read of nil observes the initial value.
+    /// Converts a recorded operation. Returns `None` if it neither observes nor changes the
+    /// counter. A read of nil observes the initial value.
     pub fn operation(&self, history: &History, operation: &Recorded) -> Option<CounterOperation> {
         Some(match (operation.asked, operation.outcome) {
             (Asked::Add(amount), Outcome::Ok(_) | Outcome::Unknown) => {
@@ -114,15 +115,15 @@ impl Spec for Counter {
 /// A counter that applies an add of unknown outcome only to approach the value of a pending read.
 ///
 /// That loses no linearization. Adds commute, so such an add can always wait until just before the
-/// next read, and those before one read can be ordered so that each moves towards its value. Without
-/// this rule a search tries every combination of them at every dead end.
+/// next read, and those before one read can be ordered so that each moves towards its value.
+/// Without this rule a search tries every combination of them at every dead end.
 pub struct CounterMachine<'a> {
     counter: &'a Counter,
     steps: &'a [Step],
     operations: &'a [CounterOperation],
     only_grows: bool,
     prunes: bool,
-    /// For each position on the line, the lowest and the highest value of the pending reads.
+    /// For each event position, the lowest and the highest value of the pending reads.
     pending_reads: Vec<Option<(i128, i128)>>,
     states: Numbered<i128>,
 }

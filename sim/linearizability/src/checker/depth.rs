@@ -1,14 +1,12 @@
-//! The depth-first search: one order at a time, as far as it goes.
+//! The memoised depth-first search (Wing and Gong, 1993; Lowe, 2017).
 //!
-//! It walks over the same configurations as `search`, with the same rules about what need not be
-//! tried, but follows one until it ends or is stuck, and remembers every configuration that it met
-//! at each return, so that none is followed twice (Wing and Gong, 1993; Lowe, 2017). Where a
-//! history is linearizable and many operations are pending, most orders lead to the end, and one is
-//! enough; where it is not, everything has to be tried, and `search` forgets more. Memory is that
-//! of everything that was tried.
+//! It uses the configurations and pruning rules of the [breadth-first search](super::search), but
+//! follows one order until it succeeds or gets stuck. It is fast on a linearizable history with
+//! many pending operations, where most orders succeed. On a non-linearizable history it must try
+//! every order, and it needs more memory, because it keeps every configuration that it has visited.
 //!
-//! Of the operations that may come next those are tried first after which the one that must return
-//! next is possible, then those that must return soonest, then the unknown ones.
+//! It first tries the candidates that make the next returning operation legal. Within each group it
+//! tries completed operations by earliest return, then indeterminate operations.
 
 use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::machine::Machine;
@@ -21,38 +19,38 @@ use crate::checker::used::UsedSets;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
 
-/// A configuration that waits for the operation whose return stands at `place`.
+/// A configuration that must linearize the operation whose return is at position `place`.
 #[derive(Clone)]
 struct Waiting<M> {
     configuration: Configuration<M>,
-    /// Nobody saw its state.
+    /// Whether no operation has observed the effect of the latest optional step.
     fresh: bool,
     place: u32,
 }
 
-/// What is left to be tried.
+/// An untried branch of the search.
 #[derive(Clone, Copy)]
 struct Pending {
-    /// How many configurations are above it: of the last of them an operation is tried.
+    /// The length of `above` when the branch was created. The branch starts from its last entry.
     depth: usize,
-    /// The operation; none: the last that is set aside is gone on with.
+    /// The operation to linearize, or `None` to resume the last configuration in `aside`.
     operation: Option<u32>,
 }
 
 pub(super) struct Depth<'s, M> {
     steps: &'s [Step],
     events: &'s [u32],
-    /// By operation of known outcome: its place in the window.
+    /// The window index of each completed operation.
     spots: Vec<u32>,
-    /// By place in the window: the open operation there.
+    /// The pending operation at each window index, or [`OPEN`] if the index is free.
     window: Vec<u32>,
-    /// The next event of the window.
+    /// The position of the first event that `window` does not reflect yet.
     at: usize,
     readers: M,
     total: M,
     blind: M,
     dependent: M,
-    /// Unknown operations that do the same, in the order of their calls.
+    /// Groups of interchangeable indeterminate operations, each in call order.
     classes: Vec<Vec<u32>>,
     used: UsedSets,
     above: Vec<Waiting<M>>,
@@ -61,18 +59,19 @@ pub(super) struct Depth<'s, M> {
     seen: Table,
     seen_list: Pile<Waiting<M>>,
     path: Path,
-    /// The latest place at which anything waited.
+    /// The furthest event position that any configuration has reached.
     furthest: u32,
-    /// The path up to there, and its order once that path is left.
+    /// The path node that reached `furthest`, and its order once the search has backtracked from
+    /// it.
     longest: (u32, Option<Vec<u32>>),
-    /// Whether the longest order of a history that is not linearizable is wanted.
+    /// Whether to return the longest partial order of a non-linearizable history.
     remember: Remember,
     work: u64,
     pub(super) budget: Budget,
     places: usize,
 }
 
-/// Searches from the start to the end, depth first and alone.
+/// Runs the depth-first search over `events`.
 pub fn depth_first<K: Machine>(
     machine: &mut K,
     steps: &[Step],
@@ -87,7 +86,7 @@ pub fn depth_first<K: Machine>(
     ) -> Ending {
         Depth::<M>::new(machine, line, places, Remember::Order, budget)
             .advance(machine, u64::MAX)
-            .expect("no search does so many steps")
+            .expect("a search ends before 2^64 steps")
     }
     let line = Line { steps, events };
     match widest(steps, events) {
@@ -98,7 +97,7 @@ pub fn depth_first<K: Machine>(
 }
 
 impl<'s, M: Mask> Depth<'s, M> {
-    /// Begins at the start of the history.
+    /// Creates a search that starts at the first event.
     pub(super) fn new<K: Machine>(
         machine: &mut K,
         line: Line<'s>,
@@ -149,13 +148,16 @@ impl<'s, M: Mask> Depth<'s, M> {
         }
     }
 
-    /// Goes on until it has done so many steps in all; none if it has not ended by then.
+    /// Runs until the total step count exceeds `until`. Returns `None` if the search has not ended.
     pub(super) fn advance<K: Machine>(&mut self, machine: &mut K, until: u64) -> Option<Ending> {
         while let Some(Pending { depth, operation }) = self.pending.pop() {
             self.above.truncate(depth);
             let passed = match operation {
                 None => {
-                    let there = self.aside.pop().expect("one is set aside for each");
+                    let there = self
+                        .aside
+                        .pop()
+                        .expect("each deferred branch has a configuration");
                     self.go_on(machine, there)
                 }
                 Some(operation) => self.take(machine, operation),
@@ -183,12 +185,12 @@ impl<'s, M: Mask> Depth<'s, M> {
         })
     }
 
-    /// The steps that it has done.
+    /// Returns the number of steps so far.
     pub(super) fn work(&self) -> u64 {
         self.work
     }
 
-    /// Gives its memory back; it does not go on after that.
+    /// Frees the memory of the search, which must not be advanced afterwards.
     pub(super) fn forget_everything(&mut self) {
         self.above = Vec::new();
         self.aside = Vec::new();
@@ -199,7 +201,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.path = Path::default();
     }
 
-    /// What everything that it remembers takes, and the room for more.
+    /// Returns the memory use in bytes, including spare capacity.
     pub(super) fn bytes(&self) -> usize {
         let held = self.above.len() + self.aside.len() + self.seen_list.len();
         held * 2 * M::heap(self.places)
@@ -212,7 +214,7 @@ impl<'s, M: Mask> Depth<'s, M> {
             + self.path.bytes()
     }
 
-    /// Goes back to a number of the path. The longest order is put down before it is lost.
+    /// Backtracks to the node `path`. Saves the longest order first if its nodes would be removed.
     fn leave<K: Machine>(&mut self, machine: &K, path: u32) {
         let (longest, order) = &mut self.longest;
         if self.remember == Remember::Order && order.is_none() && path < *longest {
@@ -224,9 +226,10 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.path.truncate(path);
     }
 
-    /// Tries an operation as the next of the last configuration above. Whether the end was reached.
+    /// Linearizes `operation` in the last configuration of `above`. Returns whether the search
+    /// reached the end of the history.
     fn take<K: Machine>(&mut self, machine: &mut K, operation: u32) -> bool {
-        let here = self.above.last().expect("it is tried of one").clone();
+        let here = self.above.last().expect("a branch has a parent").clone();
         self.leave(machine, here.configuration.path);
         self.seek(machine, here.place as usize);
         let last = self.events[here.place as usize] / 2;
@@ -244,8 +247,8 @@ impl<'s, M: Mask> Depth<'s, M> {
             };
             return self.go_on(machine, there);
         }
-        // An operation that is possible in every state, or need not be used, is of no use where it
-        // is overwritten unseen.
+        // An operation that is indeterminate or legal in every state is only worth linearizing here
+        // if its effect is observed before it is overwritten.
         let hidden = self.steps[operation as usize].ret == OPEN
             || machine.effect(operation) != Effect::Partial;
         self.wait(
@@ -259,8 +262,8 @@ impl<'s, M: Mask> Depth<'s, M> {
         false
     }
 
-    /// The configuration after an operation took effect, and whether a waiting reader saw its
-    /// state.
+    /// Returns the configuration after linearizing `operation`, and whether a pending read observed
+    /// the new state.
     fn apply<K: Machine>(
         &mut self,
         machine: &mut K,
@@ -300,7 +303,8 @@ impl<'s, M: Mask> Depth<'s, M> {
         Some((there, served))
     }
 
-    /// Passes calls, and returns of what has taken effect. Whether the end was reached.
+    /// Advances over calls and over the returns of linearized operations. Returns whether the
+    /// search reached the end of the history.
     fn go_on<K: Machine>(&mut self, machine: &mut K, mut there: Waiting<M>) -> bool {
         self.leave(machine, there.configuration.path);
         self.seek(machine, there.place as usize);
@@ -334,7 +338,7 @@ impl<'s, M: Mask> Depth<'s, M> {
                 return false;
             }
             if configuration.undone.has(spot) && !self.readers.has(spot) {
-                // It may be regarded as not done as well.
+                // The operation may also be treated as not yet linearized.
                 self.aside_until_it_returns(&there);
             }
             there.configuration.done.remove(spot);
@@ -344,7 +348,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         true
     }
 
-    /// Sets a configuration aside in which the operation that returns has not taken effect yet.
+    /// Defers the alternative in which the returning operation has not been linearized yet.
     fn aside_until_it_returns(&mut self, there: &Waiting<M>) {
         let mut other = there.clone();
         let operation = self.events[there.place as usize] / 2;
@@ -359,7 +363,8 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.aside.push(other);
     }
 
-    /// Unknown operations that no longer matter are as good as unused.
+    /// Removes the indeterminate operations that no longer matter from the configuration's used
+    /// set.
     fn forget<K: Machine>(&mut self, machine: &K, there: &mut Waiting<M>) {
         let idle = |operation: u32| machine.idle(operation, there.place);
         let used = self.used.get(there.configuration.used);
@@ -369,7 +374,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         }
     }
 
-    /// Puts a configuration above, with everything that may come next, if it is new.
+    /// Pushes a configuration and a branch for each candidate, unless it was visited before.
     fn wait<K: Machine>(&mut self, machine: &mut K, there: Waiting<M>) {
         let now = there.place;
         if self.furthest < now {
@@ -383,9 +388,9 @@ impl<'s, M: Mask> Depth<'s, M> {
         let spot = self.spots[last as usize] as usize;
         let last_is_blind = self.blind.has(spot);
         let state = there.configuration.state;
-        // The best last, for it is tried first.
+        // Branches are popped from a stack, so the best candidate must sort last.
         let mut next: Vec<(bool, u32, u32)> = Vec::new();
-        // Each is compared with what is open.
+        // Each candidate is compared with every pending operation.
         let cost = 1 + compared(self.window.len());
         for class in 0..self.classes.len() {
             self.work += cost;
@@ -439,8 +444,8 @@ impl<'s, M: Mask> Depth<'s, M> {
         }
     }
 
-    /// The unknown operation of a class to be used next: the earliest, unless one that does the
-    /// same must take effect anyway.
+    /// Returns the earliest unused indeterminate operation of a class. Returns `None` if it is not
+    /// available, or if an interchangeable completed operation must be linearized anyway.
     fn unused<K: Machine>(&self, machine: &K, there: &Waiting<M>, class: usize) -> Option<u32> {
         let class = &self.classes[class];
         let used = there.configuration.used;
@@ -466,7 +471,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         Some(operation)
     }
 
-    /// Whether an operation that does the same, is just as undone, and must return earlier is open.
+    /// Returns whether an interchangeable pending operation with the same bits returns earlier.
     fn has_earlier_twin<K: Machine>(&self, machine: &K, there: &Waiting<M>, spot: usize) -> bool {
         let Configuration { done, undone, .. } = &there.configuration;
         let operation = self.window[spot];
@@ -501,13 +506,14 @@ impl<'s, M: Mask> Depth<'s, M> {
         if self.seen.find(hash, same).is_some() {
             return false;
         }
-        let number = u32::try_from(list.len()).expect("the budget ends long before 2^32");
+        let number =
+            u32::try_from(list.len()).expect("the budget ends long before 2^32 configurations");
         self.seen.insert(hash, number);
         self.seen_list.push(there.clone());
         true
     }
 
-    /// Moves the window to the moment before an event.
+    /// Moves the window to just before the event at position `at`.
     fn seek<K: Machine>(&mut self, machine: &K, at: usize) {
         while self.at < at {
             self.forward(machine);
@@ -523,7 +529,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.at += 1;
     }
 
-    /// An event, forwards or backwards.
+    /// Applies the event at position `at` to the window, or undoes it.
     fn pass<K: Machine>(&mut self, machine: &K, at: usize, forwards: bool) {
         let event = self.events[at];
         let operation = event / 2;
@@ -557,10 +563,10 @@ impl<'s, M: Mask> Depth<'s, M> {
 }
 
 fn place(at: usize) -> u32 {
-    u32::try_from(at).expect("places have 32 bits")
+    u32::try_from(at).expect("event positions fit in 32 bits")
 }
 
-/// By operation of known outcome: its place in the window; and how many places there are.
+/// Returns the window index of each completed operation, and the size of the window.
 fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
     let mut spots = vec![0; steps.len()];
     let mut free = Vec::new();
@@ -579,7 +585,7 @@ fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
     (spots, places as usize)
 }
 
-/// The unknown operations that change something, by what they do.
+/// Groups the indeterminate operations that can change the state into interchangeable classes.
 fn classes<K: Machine>(machine: &K, steps: &[Step]) -> Vec<Vec<u32>> {
     let mut classes: Vec<Vec<u32>> = Vec::new();
     for (operation, step) in (0u32..).zip(steps) {

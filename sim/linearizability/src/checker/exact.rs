@@ -1,4 +1,4 @@
-//! The register that knows nothing of the future, to hold the other against.
+//! A register machine without look-ahead, as a reference for `RegisterMachine`.
 
 use crate::checker::machine::Machine;
 use crate::checker::partition::Partition;
@@ -6,7 +6,7 @@ use crate::history::recorded::What;
 use crate::history::spec::Effect;
 use crate::history::values::{ABSENT, Val, Values};
 
-/// A register of which nothing is known in advance: every state is kept as its value.
+/// A register whose state is its exact value.
 pub struct ExactMachine {
     operations: Vec<What>,
     initial: Val,
@@ -14,7 +14,7 @@ pub struct ExactMachine {
 }
 
 impl ExactMachine {
-    /// The register of this partition.
+    /// Creates the machine for `partition`.
     #[must_use]
     pub fn new(partition: &Partition<'_>) -> Self {
         let mut values = Values::default();

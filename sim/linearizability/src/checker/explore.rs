@@ -1,5 +1,8 @@
-//! One return within the general search: every order of open operations that ends with the one that
-//! returns.
+//! The step of the breadth-first search that handles one return: it tries every order of pending
+//! operations that ends with the returning one.
+//!
+//! A configuration is *unobserved* if no operation has seen the effect of its latest optional step.
+//! A blind write is not tried from there, because the same result is reachable without that step.
 
 use crate::checker::budget::Exhausted;
 use crate::checker::machine::Machine;
@@ -7,17 +10,18 @@ use crate::checker::mask::{Mask, next_common};
 use crate::checker::search::{Configuration, Progress, Search, compared};
 use crate::history::spec::Effect;
 
-/// An open operation that may take effect next.
+/// A pending operation that may be linearized next.
 #[derive(Clone, Copy)]
 enum Candidate {
-    /// At this place of the window.
+    /// A completed operation, at this window index.
     Known(usize),
-    /// Of unknown outcome.
+    /// An indeterminate operation.
     Unknown,
 }
 
 impl<K: Machine, M: Mask> Search<'_, K, M> {
-    /// Follows every order from what is on the stack that ends with `last`, which stands at `spot`.
+    /// Expands the configurations on the stack along every order that ends with the operation
+    /// `last`.
     pub(super) fn expand(
         &mut self,
         last: u32,
@@ -33,8 +37,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
                 self.stack.push((here, fresh));
                 return Ok(Progress::Interrupted);
             }
-            // Nobody saw the state of a fresh configuration. If it is overwritten now, the same was
-            // reached without it.
+            // Overwriting an unobserved state gives a configuration that is reached without it.
             if !(fresh && last_is_blind)
                 && let Some((mut there, _)) = self.apply(&here, last, Candidate::Known(spot))
             {
@@ -63,7 +66,8 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             } else {
                 &self.dependent
             };
-            // Numbers that are free, or done for certain, have no bit in `undone`.
+            // Free window indices and operations that are certainly linearized have no `undone`
+            // bit.
             let Some(spot) = next_common(&here.undone, open, from) else {
                 return;
             };
@@ -82,7 +86,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         }
     }
 
-    /// Whether an operation that does the same, is just as undone, and must return earlier is open.
+    /// Returns whether an interchangeable pending operation with the same bits returns earlier.
     fn has_earlier_twin(&self, here: &Configuration<M>, spot: usize) -> bool {
         let mut from = 0;
         while let Some(twin) = next_common(&self.twins[spot], &here.undone, from) {
@@ -102,7 +106,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             if self.used.has(here.used, operation) {
                 continue;
             }
-            // What leads nowhere is seen before the search for a twin, which is slower.
+            // Try the step first, because it is cheaper than `has_better`.
             let leads = self.machine.step(here.state, operation, self.now);
             if leads.is_none()
                 || kind == Kind::Dependent && leads == Some(here.state)
@@ -122,8 +126,8 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         }
     }
 
-    /// Whether something that does the same should be used instead: an operation that must take
-    /// effect anyway, or an earlier unknown one.
+    /// Returns whether an interchangeable operation should be used instead of this indeterminate
+    /// one: either a completed operation, which must be linearized anyway, or an earlier one.
     fn has_better(&mut self, here: &Configuration<M>, operation: u32, kind: Kind) -> bool {
         let older = self.older.get(&operation);
         if older.is_some_and(|older| !self.used.has(here.used, *older)) {
@@ -145,8 +149,8 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         false
     }
 
-    /// Takes a candidate, and goes on from there if that can be of use. `hidden`: it need not have
-    /// been tried if nobody sees what it leaves.
+    /// Linearizes a candidate and queues the result if it is new. `needs_observer` means that the
+    /// step is useful only if another operation observes its effect.
     fn go(
         &mut self,
         here: &Configuration<M>,
@@ -170,8 +174,8 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         }
     }
 
-    /// The configuration after an open operation took effect, and whether a waiting reader saw its
-    /// state.
+    /// Returns the configuration after linearizing `operation`, and whether a pending read observed
+    /// the new state.
     fn apply(
         &mut self,
         here: &Configuration<M>,
@@ -260,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn comparisons_with_unknown_operations_are_counted() {
+    fn comparisons_with_indeterminate_operations_are_counted() {
         const WRITES: u32 = 300;
         let mut values = Values::default();
         let vals: Vec<Val> = (0..WRITES)

@@ -1,7 +1,7 @@
-//! Large histories for measurements, the same on every machine.
+//! Generates large linearizable histories for tests and benchmarks, deterministically.
 //!
-//! Clients take turns at random: each calls, its operation takes effect at some moment, it returns.
-//! So the history is linearizable, and nearly all clients have an operation open at any time.
+//! At each tick a random client advances by one phase: call, take effect, or return. The history is
+//! therefore linearizable, and most clients have a pending operation at any time.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -9,36 +9,36 @@ use rand_chacha::rand_core::{Rng, SeedableRng};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
 use crate::history::values::{ABSENT, Form, Val, Values};
 
-/// What a generated history looks like.
+/// The parameters of a generated history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Shape {
-    /// How many operations.
+    /// The number of operations.
     pub operations: usize,
-    /// How many clients have an operation open at a time.
+    /// The number of concurrent clients.
     pub clients: u32,
-    /// How many keys.
+    /// The number of keys.
     pub keys: u32,
-    /// How many different values are written; none: every value is written once.
+    /// The number of distinct values to write, or `None` to make every write unique.
     pub values: Option<u32>,
-    /// How many of a hundred operations write, compare and set, and append; the others read.
+    /// The percentage of writes. Operations that are not writes, `swaps` or `appends` are reads.
     pub writes: u32,
-    /// See `writes`.
+    /// The percentage of compare-and-sets.
     pub swaps: u32,
-    /// See `writes`.
+    /// The percentage of appends.
     pub appends: u32,
-    /// How many writes and swaps, spread evenly over the history, have an unknown outcome. Half of
-    /// them take effect, some of those much later.
+    /// The number of indeterminate writes and compare-and-sets, spread evenly over the history.
+    /// Half of them take effect, some much later.
     pub unknown: usize,
-    /// Whether a swap that failed keeps to itself what it saw.
+    /// Whether a failed compare-and-set omits the value that it found.
     pub mute: bool,
-    /// Whether operations carry the place that ordered them.
+    /// Whether operations carry their log position.
     pub places: bool,
-    /// Another seed, another history.
+    /// The seed of the RNG.
     pub seed: u64,
 }
 
 impl Shape {
-    /// Half reads, half writes of unique values on one key.
+    /// Returns a shape with one key, half reads and half writes of unique values.
     #[must_use]
     pub const fn new(operations: usize, clients: u32) -> Self {
         Self {
@@ -57,7 +57,7 @@ impl Shape {
     }
 }
 
-/// Where a client is.
+/// The phase of a client, with the index of its operation.
 #[derive(Clone, Copy)]
 enum Phase {
     Idle,
@@ -69,16 +69,16 @@ struct Generator {
     shape: Shape,
     rng: ChaCha8Rng,
     history: History,
-    /// By key.
+    /// The current value of each key.
     states: Vec<Val>,
     time: u64,
     slot: u64,
     written: u32,
-    /// Unknown operations that may still take effect.
+    /// The indeterminate operations that may still take effect.
     floating: Vec<usize>,
 }
 
-/// Makes a history.
+/// Generates a linearizable history of the given shape.
 #[must_use]
 pub fn generate(shape: Shape) -> History {
     let mut history = History::default();
@@ -256,7 +256,7 @@ impl Generator {
     }
 
     fn settle_floating(&mut self) {
-        let range = u32::try_from(self.floating.len()).expect("few are open");
+        let range = u32::try_from(self.floating.len()).expect("fewer than 2^32 operations");
         let at = self.below(range) as usize;
         let operation = self.floating.swap_remove(at);
         if self.below(2) == 0 {
@@ -277,7 +277,7 @@ mod tests {
     use crate::checker::check::{Verdict, check};
 
     #[test]
-    fn what_is_generated_is_linearizable_and_the_same_each_time() {
+    fn generated_history_is_linearizable_and_deterministic() {
         for (values, appends, unknown) in [(None, 0, 5), (Some(3), 0, 0), (None, 20, 0)] {
             let shape = Shape {
                 values,

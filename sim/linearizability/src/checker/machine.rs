@@ -1,9 +1,8 @@
-//! What a search needs to know of an object: numbered states, numbered operations, and how one
-//! leads to the other.
+//! The interface between a search and a specification. States and operations are integer ids, so
+//! the searches never see values.
 //!
-//! The searches see no values. [`Interned`] makes a machine of any specification;
-//! `register::RegisterMachine` is the fast one of the built-in register, which also knows the
-//! future: which values an operation that has not returned yet will still ask for.
+//! [`Interned`] implements it for any [`Spec`]. The built-in register has a faster implementation,
+//! [`RegisterMachine`](super::register::RegisterMachine), which looks ahead in the history.
 
 use std::hash::{Hash, Hasher};
 
@@ -11,52 +10,57 @@ use crate::checker::room::Pile;
 use crate::history::spec::{Effect, Spec};
 use crate::history::table::{Fixed, Table};
 
-/// A specification with numbered states and operations.
+/// A sequential specification whose states and operations are integer ids.
+///
+/// An operation's id is its index in [`Partition::steps`](super::partition::Partition::steps).
+/// `now` is always an event position.
 pub trait Machine {
-    /// The state at the start.
+    /// Returns the initial state.
     fn initial(&self) -> u32;
 
-    /// The state after this operation, or none if it cannot have its outcome in this state.
-    /// Everything that returned before the place `now` is done with.
+    /// Returns the state after `operation`, or `None` if its result is impossible in `state`. Every
+    /// operation that returned before `now` has already been linearized.
     fn step(&mut self, state: u32, operation: u32, now: u32) -> Option<u32>;
 
-    /// What can be promised about an operation.
+    /// Returns the strongest guarantee that holds for the operation.
     fn effect(&self, operation: u32) -> Effect;
 
-    /// Whether two operations do and say the same.
+    /// Returns whether two operations have the same effect and result, and so are interchangeable.
     fn alike(&self, one: u32, other: u32) -> bool;
 
-    /// A state that nothing which returns at `now` or later can tell from this one.
+    /// Returns a canonical state that no operation returning at or after `now` can distinguish from
+    /// `state`.
     fn settle(&mut self, state: u32, _now: u32) -> u32 {
         state
     }
 
-    /// Whether an operation whose outcome is unknown can be left out from here on: whatever can
-    /// come with it, can come without.
+    /// Returns whether an indeterminate operation can be ignored from `now` on, because every
+    /// continuation that is legal with it is also legal without it.
     fn idle(&self, _operation: u32, _now: u32) -> bool {
         false
     }
 
-    /// Makes [`Machine::step`] accept every legal step, including those that it rejects only to prune
-    /// a search. Called once, after the search and before its order is replayed.
+    /// Makes [`Machine::step`] accept every legal step, including those that it rejects only to
+    /// prune a search. Called once, after the search and before its order is replayed.
     fn stop_pruning(&mut self) {}
 
-    /// A state that every other state can stand in for, if there is one.
+    /// Returns a state that every other state dominates, if there is one: any continuation that is
+    /// legal from it is legal from every state.
     fn worst(&self) -> Option<u32> {
         None
     }
 
-    /// What the states that it has numbered take.
+    /// Returns the memory used by interned states, in bytes.
     fn bytes(&self) -> usize {
         0
     }
 }
 
-/// States with numbers, in the order in which they are met.
+/// An interner that assigns consecutive ids to states in order of first appearance.
 pub struct Numbered<T> {
     states: Pile<T>,
     table: Table,
-    /// What the states take beside themselves.
+    /// The heap memory that the states own, in bytes.
     heap: usize,
 }
 
@@ -71,7 +75,7 @@ impl<T> Default for Numbered<T> {
 }
 
 impl<T: Eq + Hash> Numbered<T> {
-    /// The number of a state. `heap` says what a new one takes beside itself.
+    /// Returns the id of `state`. If the state is new, `heap` gives the heap bytes that it owns.
     pub fn number(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 {
         let mut hasher = Fixed::default();
         state.hash(&mut hasher);
@@ -90,18 +94,18 @@ impl<T: Eq + Hash> Numbered<T> {
         number
     }
 
-    /// The state of this number.
+    /// Returns the state with this id.
     pub fn get(&self, number: u32) -> &T {
         &self.states[number as usize]
     }
 
-    /// What all of them take, in bytes.
+    /// Returns the total memory use in bytes.
     pub fn bytes(&self) -> usize {
         self.states.bytes() + self.heap + self.table.bytes()
     }
 }
 
-/// A machine of any specification: its states are numbered as they are met.
+/// A [`Machine`] for any [`Spec`], which interns states as the search reaches them.
 pub struct Interned<'a, S: Spec> {
     spec: &'a S,
     operations: Vec<&'a S::Operation>,
@@ -109,7 +113,7 @@ pub struct Interned<'a, S: Spec> {
 }
 
 impl<'a, S: Spec> Interned<'a, S> {
-    /// The machine of these operations.
+    /// Creates a machine whose operation ids are indices into `operations`.
     pub fn new(spec: &'a S, operations: Vec<&'a S::Operation>) -> Self {
         let mut states = Numbered::default();
         states.number(spec.initial(), |state| spec.heap(state));

@@ -1,36 +1,36 @@
-//! Sets of places in the window of open operations: one word for most histories, more where more
-//! operations are open at once.
+//! Bit sets over the window of pending operations. One word is enough unless more than 64
+//! operations are pending at once.
 
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// A set of small numbers.
+/// A bit set of small integers.
 pub trait Mask: Clone + Eq + Hash + Debug {
-    /// The empty set, with room for numbers below `places`.
+    /// Returns an empty set that can hold the integers below `places`.
     fn empty(places: usize) -> Self;
-    /// What a set of so many places takes beside its own size, in bytes.
+    /// Returns the heap bytes of a set with a capacity of `places` bits.
     fn heap(places: usize) -> usize;
-    /// The words, lowest numbers first.
+    /// Returns the words, least significant first.
     fn words(&self) -> &[u64];
-    /// The words, to be changed.
+    /// Returns the words for modification.
     fn words_mut(&mut self) -> &mut [u64];
 
-    /// Whether a number is in it.
+    /// Returns whether the set contains `at`.
     fn has(&self, at: usize) -> bool {
         self.words()[at / 64] >> (at % 64) & 1 == 1
     }
 
-    /// Adds a number.
+    /// Inserts `at`.
     fn add(&mut self, at: usize) {
         self.words_mut()[at / 64] |= 1 << (at % 64);
     }
 
-    /// Takes a number out.
+    /// Removes `at`.
     fn remove(&mut self, at: usize) {
         self.words_mut()[at / 64] &= !(1 << (at % 64));
     }
 
-    /// Adds what is in both of two sets.
+    /// Inserts the intersection of `one` and `other`.
     fn add_common(&mut self, one: &Self, other: &Self) {
         for (word, (a, b)) in self
             .words_mut()
@@ -41,7 +41,7 @@ pub trait Mask: Clone + Eq + Hash + Debug {
         }
     }
 
-    /// Whether it contains all of another.
+    /// Returns whether this set is a superset of `other`.
     fn covers(&self, other: &Self) -> bool {
         self.words()
             .iter()
@@ -49,12 +49,12 @@ pub trait Mask: Clone + Eq + Hash + Debug {
             .all(|(a, b)| b & !a == 0)
     }
 
-    /// How many are in it.
+    /// Returns the number of members.
     fn count(&self) -> u32 {
         self.words().iter().map(|word| word.count_ones()).sum()
     }
 
-    /// The lowest number from `from` on that is in this set and not in `without`.
+    /// Returns the smallest member that is at least `from` and not in `without`.
     fn next(&self, without: &Self, from: usize) -> Option<usize> {
         let mut at = from / 64;
         let words = self.words();
@@ -103,7 +103,7 @@ impl Mask for Vec<u64> {
     }
 }
 
-/// The lowest number from `from` on that is in both sets.
+/// Returns the smallest integer that is at least `from` and in both sets.
 pub fn next_common<M: Mask>(one: &M, other: &M, from: usize) -> Option<usize> {
     let (one, other) = (one.words(), other.words());
     let mut at = from / 64;
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sets_of_any_width() {
+    fn set_operations_work_at_every_width() {
         fn works<M: Mask>(places: usize) {
             let (mut set, mut other) = (M::empty(places), M::empty(places));
             for at in [0, 3, places - 1] {

@@ -1,29 +1,34 @@
-//! Linearizability of recorded histories.
+//! The checking algorithms, and checkers for recorded histories of the built-in models.
 //!
-//! A history is linearizable if its operations can be put in one order that respects real time
-//! (what returned before another was called stands before it) and that the sequential specification
-//! could have produced (Herlihy and Wing, 1990). Intervals are closed; an operation of unknown
-//! outcome may take effect at any time after its call, or never. Histories are checked key by key,
-//! which is enough.
+//! A history is linearizable if its operations have a total order that respects real time and that
+//! the sequential specification allows (Herlihy and Wing, 1990). Linearizability is a local
+//! property, so each key is checked separately.
 //!
-//! - `partition` puts the operations of one key on a line;
-//! - `turns` keeps the operations of a process in their order where its clock does not;
-//! - `witness` replays the order that the log gives, and `repair` puts in what has no place there;
-//! - `zones` decides histories of unique values in n log n;
-//! - `search` (breadth first) and `depth` (depth first) decide everything, for any specification
-//!   (`machine`), with the built-in register (`register`) knowing the future; `portfolio` gives them
-//!   turns, under one `budget`;
-//! - `restriction` checks what zones say by a search over the values in question alone, and finds
-//!   the values that zones can judge though others are written twice;
-//! - `plain` is the yardstick, and the second opinion;
-//! - `chain` tries them in that order, `check` does so for each key, and `answer` says why not;
-//! - `models` checks sets, queues and registers of transactions: by what nobody can have made
-//!   (`unmade`), by their unique values in n log n (`set_order`, `queue_order`), or else by both
-//!   searches; `counter` adds counters to them;
-//! - `sensitivity` finds the conventions that a verdict rests on;
-//! - `online` holds a history that is still being made;
-//! - `aftermath` judges the reads that audits add to one history;
-//! - `generate` makes large histories to measure with, and `pending` those that are hard.
+//! # Terms
+//!
+//! - An operation is *completed* if its outcome is known. Otherwise it is *indeterminate*, and may
+//!   take effect at any time after its call, or never.
+//! - An *event* is a call or a return. Its *position* is its index among the events of one key.
+//! - An operation is *pending* between its call and its return.
+//! - A *log position* is the slot and batch index that the system under test reported for an
+//!   operation. It is a hint and is never trusted.
+//!
+//! # Modules
+//!
+//! | job | modules |
+//! |---|---|
+//! | check a whole history | [`models`] (any built-in model), [`check`] (registers) |
+//! | order the events of one key | [`partition`], `turns` (program order at equal timestamps) |
+//! | try the register algorithms, cheapest first | [`chain`] |
+//! | replay the log order, in linear time | [`witness`], [`repair`] |
+//! | decide unique writes, in O(n log n) | [`zones`], [`restriction`] |
+//! | fast paths for other models | `unmade`, `set_order`, `queue_order`, `counter` |
+//! | decide any history | [`search`] (breadth first), [`depth`], [`portfolio`] (both), [`budget`] |
+//! | state machines for the searches | [`machine`], [`register`] |
+//! | explain a violation | [`answer`], [`contradiction`] |
+//! | warn when a verdict depends on a convention | [`sensitivity`] |
+//! | record a history during a simulation | [`online`], [`aftermath`] (final reads) |
+//! | test and benchmark | [`plain`] (reference search), [`generate`], [`pending`] |
 
 pub mod aftermath;
 pub mod answer;

@@ -1,9 +1,9 @@
-//! Histories of sets, queues, counters and registers of transactions, taken apart as far as each allows.
+//! Checks a history of any built-in model: registers, sets, queues, counters and transactions.
 //!
-//! What is apart can be judged apart (Herlihy and Wing's locality): a set that is never read as a
-//! whole is an object for each value, and registers fall into groups that no transaction connects.
-//! Each part is decided by its unique values where they decide, and by both searches where not. Before
-//! all that, what came back is held against what anybody can have made.
+//! Linearizability is local (Herlihy and Wing), so a history is split into independent parts. A set
+//! that is never read as a whole has one part per value. Registers under transactions have one part
+//! per group that transactions connect. The check first looks for results that no operation can
+//! have produced. It then decides each part with the model's fast path, or else with both searches.
 
 use std::collections::BTreeMap;
 
@@ -87,18 +87,18 @@ fn check_in_detail(
     }
 }
 
-/// An object whose histories can be checked.
+/// A built-in data type, with the hooks that its checker needs.
 trait Object: Spec + Sized {
     /// Whether a refutation by [`Object::decide`] also identifies the shortest failing prefix.
     const DECIDES_EVERY_PREFIX: bool = true;
 
-    /// What an operation says and does; none if that is nothing.
+    /// Converts a recorded operation. Returns `None` if it neither observes nor changes the state.
     fn observed(&self, history: &History, operation: &Recorded) -> Option<Self::Operation>;
 
-    /// What an operation has to do with which values.
+    /// Appends to `uses` the values that `operation` produces, observes or consumes.
     fn uses(&self, operation: &Self::Operation, uses: &mut Vec<Use>);
 
-    /// By operation: the number of the part that it belongs to, without gaps.
+    /// Returns the independent part that each operation belongs to. Parts are numbered densely.
     fn parts(&self, history: &History) -> Vec<u32> {
         history
             .operations
@@ -116,7 +116,7 @@ trait Object: Spec + Sized {
         Interned::new(self, operations.iter().collect())
     }
 
-    /// Whether a part has an order, where its unique values tell.
+    /// Returns whether `part` is linearizable, or `None` if the fast path cannot decide it.
     fn decide(
         &self,
         history: &History,
@@ -230,7 +230,7 @@ impl Object for MultiRegister {
     }
 
     fn uses(&self, operation: &Vec<Access>, uses: &mut Vec<Use>) {
-        // What it knows of the registers by itself, the latest last.
+        // The values that this transaction has read or written so far, latest last.
         let mut known: Vec<(Val, Val)> = Vec::new();
         for access in operation {
             let key = access.key();
@@ -255,7 +255,7 @@ impl Object for MultiRegister {
     }
 
     fn parts(&self, history: &History) -> Vec<u32> {
-        // Which registers are connected: each knows another of its group, or itself.
+        // A union-find forest over the registers. Each entry is the register's parent.
         let mut others: Vec<usize> = (0..history.values.len()).collect();
         let root = |others: &mut Vec<usize>, mut at: usize| {
             while others[at] != at {
@@ -294,7 +294,7 @@ impl Object for MultiRegister {
     }
 }
 
-/// Numbers without gaps, in the order in which they are asked for.
+/// Assigns consecutive ids to keys in order of first appearance.
 struct Numbers<T>(BTreeMap<T, u32>);
 
 impl<T> Default for Numbers<T> {
@@ -310,7 +310,7 @@ impl<T: Ord> Numbers<T> {
     }
 }
 
-/// A part of a history: its operations on a line, and what they are.
+/// An independent part of a history: its event sequence, and the operation of each step.
 struct Part<'a, S: Spec> {
     history: &'a History,
     line: Partition<'a>,
@@ -320,7 +320,7 @@ struct Part<'a, S: Spec> {
 impl<'a, S: Object> Part<'a, S> {
     fn new(object: &S, history: &'a History, numbers: &[u32], renumber: &mut Renumber) -> Self {
         let observed = |number: u32| object.observed(history, &history.operations[number as usize]);
-        // Only the times are asked for, and whether anything is changed.
+        // The partition needs only the times, and whether the operation is read-only.
         let timed = numbers.iter().filter_map(|number| {
             let operation = &history.operations[*number as usize];
             observed(*number).map(|observed| Timed {
@@ -341,7 +341,7 @@ impl<'a, S: Object> Part<'a, S> {
         let operations = line
             .steps
             .iter()
-            .map(|step| observed(step.id).expect("what says nothing is not on the line"))
+            .map(|step| observed(step.id).expect("the partition has only relevant operations"))
             .collect();
         let mut turns = turns(history, &line.steps);
         let drained = (0u32..)
@@ -356,9 +356,9 @@ impl<'a, S: Object> Part<'a, S> {
         }
     }
 
-    /// Judges the operations on their own line, or on one that tells them apart.
+    /// Checks the operations on `line`, which is `self.line` or its [`Partition::told_apart`].
     fn judge(&self, object: &S, line: &Partition<'_>, budget: Budget) -> Judged {
-        // `decide` respects the order within a drain, but no other turns.
+        // `decide` respects the order within a drain, but no other program-order constraint.
         let in_drain = |at: &u32| self.history.continues_drain(line.steps[*at as usize].id);
         let decided = object
             .decide(
@@ -388,7 +388,7 @@ impl<'a, S: Object> Part<'a, S> {
         }
     }
 
-    /// Why there is no order; `found` is a value of it that nobody made.
+    /// Explains a violation. `found` is the observation of a value that was never written, if any.
     fn explain(
         &self,
         object: &S,
@@ -406,8 +406,8 @@ impl<'a, S: Object> Part<'a, S> {
         Some(stuck.explanation(&self.line, key, found))
     }
 
-    /// Where an operation of the history returns that found what nobody made, or before, where the
-    /// search shows it at little cost.
+    /// Locates the violation at the return of operation `id`, which observed a value that was never
+    /// written, or earlier if a cheap search finds an earlier one.
     fn up_to(&self, id: u32, object: &S, budget: Budget) -> Option<Stuck> {
         let Partition { steps, events, .. } = &self.line;
         let (operation, step) = (0u32..).zip(steps).find(|(_, step)| step.id == id)?;
@@ -422,7 +422,7 @@ impl<'a, S: Object> Part<'a, S> {
         );
         Some(match found {
             Ending::Linearizable { .. } => {
-                panic!("nobody made what operation {id} found, and the search has an order")
+                panic!("the search linearized operation {id}, which observed an unwritten value")
             }
             Ending::Stuck {
                 operation,
@@ -449,12 +449,12 @@ impl<'a, S: Object> Part<'a, S> {
         InTurn::new(object.machine(line, &self.operations), line)
     }
 
-    /// The shortest prefix without an order, where unique values tell. What they do not give is the
-    /// order up to there, which is searched for as long as that is cheap.
+    /// Finds the shortest non-linearizable prefix by bisection with the fast path. The fast path
+    /// gives no partial order, so a cheap search supplies that if it can.
     fn by_values(&self, object: &S, budget: Budget) -> Option<Stuck> {
         let has_order = |events: usize| {
             let prefix = self.line.prefix(events);
-            // Both are in the order of their calls.
+            // Both lists are in call order.
             let mut whole = self.line.steps.iter().zip(&self.operations);
             let operations: Vec<&S::Operation> = prefix
                 .steps
@@ -478,7 +478,7 @@ impl<'a, S: Object> Part<'a, S> {
         );
         assert!(
             !matches!(order, Ending::Linearizable { .. }),
-            "the unique values have no order up to {good}, and the search has"
+            "the search linearized the prefix up to event {good}, which the fast path refuted"
         );
         let last = (events[good] / 2, u32::try_from(good).ok()?);
         let ((operation, place), order, searched) = match order {
@@ -500,7 +500,7 @@ impl<'a, S: Object> Part<'a, S> {
     }
 }
 
-/// How many steps the order of an explanation is worth.
+/// The most steps to spend on finding the partial order of an explanation.
 const ORDER_STEPS_MAX: u64 = 1_000_000;
 
 fn cheap(budget: Budget) -> Budget {
@@ -557,7 +557,7 @@ mod tests {
     use crate::checker::small::drawn;
     use crate::checker::small_objects::{Small, small_object};
 
-    /// The verdict is that of brute force, over the whole and over the shortest prefix.
+    /// Asserts that brute force agrees with the verdict and with the shortest failing prefix.
     fn agrees(small: &Small, model: Model) -> Result<Report, TestCaseError> {
         let history = &small.history;
         let all: Vec<usize> = (0..history.operations.len()).collect();
@@ -582,28 +582,28 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(3_000))]
 
         #[test]
-        fn queues_of_unique_values(drawn in drawn(9)) {
+        fn queues_of_unique_values_agree_with_brute_force(drawn in drawn(9)) {
             let report = agrees(&small_object(&drawn, Model::Queue, true), Model::Queue)?;
             prop_assert_eq!(report.methods, [0, 0, 0, 0, 1]);
         }
 
         #[test]
-        fn queues(drawn in drawn(8)) {
+        fn queues_agree_with_brute_force(drawn in drawn(8)) {
             agrees(&small_object(&drawn, Model::Queue, false), Model::Queue)?;
         }
 
         #[test]
-        fn sets_of_unique_values(drawn in drawn(9)) {
+        fn sets_of_unique_values_agree_with_brute_force(drawn in drawn(9)) {
             agrees(&small_object(&drawn, Model::Set, true), Model::Set)?;
         }
 
         #[test]
-        fn sets(drawn in drawn(8)) {
+        fn sets_agree_with_brute_force(drawn in drawn(8)) {
             agrees(&small_object(&drawn, Model::Set, false), Model::Set)?;
         }
 
         #[test]
-        fn registers_of_transactions(drawn in drawn(8)) {
+        fn transactions_agree_with_brute_force(drawn in drawn(8)) {
             agrees(&small_object(&drawn, Model::MultiRegister, false), Model::MultiRegister)?;
         }
     }

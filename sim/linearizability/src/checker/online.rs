@@ -1,8 +1,7 @@
-//! A history that is still being made: the simulator tells what its clients do as they do it,
-//! copies the whole at any moment, and asks for a verdict when it likes.
+//! Records a key-value history while a simulation runs.
 //!
-//! A copy shares everything but the last few operations. An operation that has not ended when a
-//! verdict is asked for is unknown.
+//! The simulator may clone the recorder or ask for a verdict at any time. A clone shares all but
+//! the last few operations. A verdict treats pending operations as indeterminate.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -13,20 +12,20 @@ use crate::history::operation::{Action, Call, Return, Text};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// Operations are shared in pieces of this many.
+/// The number of finished operations in one copy-on-write chunk.
 const PIECE: usize = 32;
 
-/// A history in the making. Times are the caller's.
+/// A key-value history under construction. The caller chooses the unit of time.
 #[derive(Clone, Default)]
 pub struct Online {
     ended: Vec<Rc<Vec<Ended>>>,
     open: BTreeMap<u64, Open>,
-    /// Places that became known after the outcome of their operation was given up.
+    /// By process, the log position of its indeterminate operation, if that was learned later.
     learned: BTreeMap<u64, Place>,
-    /// What came back after the outcome of their operation was given up, and when.
+    /// By process, the reply that arrived after its operation timed out, and the time of arrival.
     late: BTreeMap<u64, (Return, u64)>,
     operations: usize,
-    /// The latest time that was told.
+    /// The latest time recorded.
     pub(super) latest: u64,
 }
 
@@ -40,7 +39,7 @@ struct Open {
 struct Ended {
     process: u64,
     call: Call,
-    /// Of the call and of the return.
+    /// The call time and the return time.
     times: (u64, u64),
     reply: Reply,
     place: Option<Place>,
@@ -54,13 +53,13 @@ enum Reply {
 }
 
 impl Online {
-    /// A history without operations.
+    /// Creates an empty history.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// A process calls an operation. It has no other open, and none whose outcome stayed unknown.
+    /// Records a call. `process` must have no pending or indeterminate operation.
     pub fn invoke(&mut self, process: u64, call: &Call, time: u64) {
         self.operations += 1;
         self.latest = self.latest.max(time);
@@ -73,33 +72,33 @@ impl Online {
         );
         assert!(
             before.is_none(),
-            "process {process} calls while its operation is open"
+            "process {process} invoked an operation while another is pending"
         );
     }
 
-    /// Its operation took effect and returned. A compare-and-set that returns a mismatch had no
-    /// effect and is a read.
+    /// Records the reply to the pending operation of `process`. A compare-and-set that returns a
+    /// mismatch had no effect and counts as a read.
     pub fn ok(&mut self, process: u64, returned: Return, place: Option<Place>, time: u64) {
         self.end(process, Reply::Returned(returned), place, time);
     }
 
-    /// Its operation definitely had no effect.
+    /// Records that the pending operation of `process` certainly had no effect.
     pub fn fail(&mut self, process: u64, time: u64) {
         self.end(process, Reply::Failed, None, time);
     }
 
-    /// Nobody will learn what became of its operation; the process calls nothing any more.
+    /// Marks the pending operation of `process` as indeterminate. The process must not call again.
     pub fn unknown(&mut self, process: u64) {
         self.end(process, Reply::Unknown, None, NEVER);
     }
 
-    /// The log's place of an operation of unknown outcome is found out after all. It helps to
-    /// decide fast and is never trusted.
+    /// Records the log position of the indeterminate operation of `process`. The position speeds up
+    /// the check and is never trusted.
     pub fn learned(&mut self, process: u64, place: Place) {
         self.learned.insert(process, place);
     }
 
-    /// An operation of unknown outcome took effect and returned after all.
+    /// Records a reply to the operation of `process` that was already marked indeterminate.
     pub fn late(&mut self, process: u64, returned: Return, place: Option<Place>, time: u64) {
         if let Some(place) = place {
             self.learned(process, place);
@@ -108,13 +107,13 @@ impl Online {
         self.late.insert(process, (returned, time));
     }
 
-    /// How many operations were called.
+    /// Returns the number of operations called so far.
     #[must_use]
     pub fn operations(&self) -> usize {
         self.operations
     }
 
-    /// The open operation of a process.
+    /// Returns the pending operation of `process`.
     #[must_use]
     pub fn open(&self, process: u64) -> Option<&Call> {
         self.open.get(&process).map(|open| &open.call)
@@ -148,13 +147,13 @@ impl Online {
         }
     }
 
-    /// The history so far, in the order of the calls.
+    /// Returns the history so far, in call order.
     #[must_use]
     pub fn history(&self) -> History {
         let mut builder = Builder::default();
         builder.history.operations.reserve(self.operations);
         for ended in self.ended.iter().flat_map(|piece| piece.iter()) {
-            // What comes late is of the last operation of its process.
+            // Late information belongs to the last operation of a process, which is indeterminate.
             let (place, late) = match ended.reply {
                 Reply::Unknown => (
                     self.learned.get(&ended.process).copied(),
@@ -187,7 +186,7 @@ impl Online {
         history
     }
 
-    /// Whether the history so far is linearizable. The budget is that of each key.
+    /// Checks the history so far. All keys share the budget.
     #[must_use]
     pub fn verdict(&self, budget: Budget) -> Report {
         check(&self.history(), budget)
@@ -253,8 +252,9 @@ impl<'o> Builder<'o> {
     }
 }
 
-/// What an answer says. Reads answer with a value, and nothing else does; only a cas is refused for
-/// what is there, and only if it expected something else.
+/// Converts a reply to an outcome. Only a read may return a value, and only a cas may return a
+/// mismatch, with a value other than the expected one. Any other reply observes an impossible
+/// value.
 fn answered(asked: Asked, returned: &Return, values: &mut Values) -> Outcome {
     match (asked, returned) {
         (Asked::Read, Return::Value(value)) => Outcome::Ok(optional(values, value.as_ref())),
@@ -278,7 +278,7 @@ pub(super) mod tests {
     use super::*;
     use crate::checker::check::Verdict;
 
-    /// Tells a recorded history of strings as if it happened now.
+    /// Feeds the events of a recorded history of strings to `online`, in time order.
     pub fn replayed(history: &History, mut online: Online) -> Online {
         let text = |value: Val| Text::from(history.values.bytes(value));
         let optional = |value: Val| (value != ABSENT).then(|| text(value));
@@ -351,7 +351,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_stale_read_is_caught_and_its_copy_is_not() {
+    fn stale_read_is_detected_and_does_not_affect_an_earlier_clone() {
         let mut online = Online::new();
         online.invoke(1, &call("x", Action::Put(text("1"))), 1);
         online.invoke(2, &call("y", Action::Append(text("a"))), 2);
@@ -373,7 +373,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn an_answer_that_an_operation_cannot_have_is_wrong() {
+    fn reply_of_the_wrong_kind_is_a_violation() {
         let (one, two) = (text("1"), text("2"));
         let cas = Action::Cas {
             expected: Some(one.clone()),
@@ -404,12 +404,12 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_is_wrong_has_a_name() {
+    fn report_names_the_kind_of_anomaly() {
         for (found, nature) in [
-            ("", "an older value came back"),
+            ("", "an operation observed a stale value"),
             (
                 "aa",
-                "somebody found what nobody wrote, or twice what was written once",
+                "an operation observed a value that was never written, or a duplicated write",
             ),
         ] {
             let mut online = Online::new();
@@ -423,7 +423,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn an_answer_that_comes_late_binds() {
+    fn late_reply_constrains_the_history() {
         let mut online = Online::new();
         online.invoke(1, &call("x", Action::Put(text("1"))), 1);
         online.unknown(1);
@@ -446,7 +446,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_late_place_is_not_that_of_an_earlier_operation_of_its_process() {
+    fn late_log_position_applies_only_to_the_last_operation() {
         let mut online = Online::new();
         online.invoke(1, &call("x", Action::Delete), 1);
         online.ok(1, Return::Done, None, 2);
@@ -461,7 +461,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn the_log_settles_unknown_operations() {
+    fn learned_log_position_places_an_indeterminate_operation() {
         let mut online = Online::new();
         online.invoke(1, &call("x", Action::Put(text("1"))), 1);
         online.unknown(1);
@@ -476,7 +476,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn an_order_of_the_log_that_breaks_real_time_is_a_finding_of_its_own() {
+    fn log_order_that_violates_real_time_is_reported_separately() {
         let mut online = Online::new();
         for (process, value, slot) in [(1, "1", 9), (2, "2", 4)] {
             online.invoke(process, &call("x", Action::Put(text(value))), process * 10);

@@ -1,9 +1,9 @@
-//! The operations of one key, put on a line: every call and return gets its place in one order, and
-//! all algorithms work on those places.
+//! Sorts the calls and returns of one key into a single event sequence. All algorithms work on
+//! positions in that sequence rather than on timestamps.
 //!
-//! At equal times calls stand before returns, so "returned before the call of" is one comparison
-//! and closed intervals need no further thought, but for a process that calls as it returns (see
-//! `turns`). Operations that say nothing and do nothing are left out.
+//! At equal timestamps calls come before returns, so closed intervals overlap and "A precedes B" is
+//! one comparison. The exception is a process that calls at the time of its own previous return;
+//! see [`Turns`]. Operations that neither observe nor change the state are left out.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -11,67 +11,68 @@ use std::collections::{BTreeMap, BinaryHeap};
 use crate::history::recorded::{NEVER, Place, What};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// The place of a return that never comes.
+/// The return position of an indeterminate operation.
 pub const OPEN: u32 = u32::MAX;
 
-/// One operation. Its values are numbers within the partition: indices into [`Partition::vals`].
+/// An operation of a [`Partition`]. Its values are indices into [`Partition::vals`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// The place of its call.
+    /// The position of the call event.
     pub call: u32,
-    /// The place of its return; [`OPEN`] if it is unknown whether and when it took effect.
+    /// The position of the return event, or [`OPEN`] if the operation is indeterminate.
     pub ret: u32,
-    /// What it says and does.
+    /// The observation and effect.
     pub what: What,
-    /// What its owner calls it.
+    /// The caller's id for the operation, usually its index in the history.
     pub id: u32,
 }
 
 impl Step {
-    /// Whether it changes nothing.
+    /// Returns whether the operation leaves the state unchanged.
     #[must_use]
     pub const fn only_reads(&self) -> bool {
         matches!(self.what, What::Read(_) | What::Differs(_))
     }
 }
 
-/// What a partition is made of: an operation with its times and its values in the numbers of a
+/// The input of [`Partition::new`]: an operation with timestamps, whose values are ids in a
 /// [`Values`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Timed {
-    /// When it was called.
+    /// The call time.
     pub call: u64,
-    /// When it returned, or [`NEVER`].
+    /// The return time, or [`NEVER`] if the operation is indeterminate.
     pub ret: u64,
-    /// What it says and does.
+    /// The observation and effect.
     pub what: What,
-    /// What its owner calls it.
+    /// The caller's id for the operation, usually its index in the history.
     pub id: u32,
 }
 
-/// By operation: the one before it of the same process, if that returned at the time of its call.
+/// Program-order constraints that timestamps do not imply. Maps an operation to the previous
+/// operation of its process, if that one returned at the time of this one's call.
 pub type Turns = BTreeMap<u32, u32>;
 
 /// The operations of one key in the order of their calls.
 #[derive(Clone, Debug)]
 pub struct Partition<'a> {
-    /// The operations.
+    /// The operations, in call order.
     pub steps: Vec<Step>,
-    /// Calls and returns in their order: the operation's index, doubled, and one more for a return.
+    /// The events in order. `2 * i` is the call of `steps[i]`, and `2 * i + 1` is its return.
     pub events: Vec<u32>,
-    /// The values that occur, by their number within the partition; the first is the absent one.
+    /// Maps each partition-local value id to its id in `values`. Entry 0 is [`ABSENT`].
     pub vals: Vec<Val>,
-    /// The state at the start, as a number within the partition.
+    /// The initial value, as a partition-local id.
     pub initial: Val,
-    /// What the values are.
+    /// The values of the whole history.
     pub values: &'a Values,
-    /// Whether anything is appended.
+    /// Whether any operation is an append.
     pub appends: bool,
-    /// What processes did at one time, one after the other, though it overlaps on this line.
+    /// The program-order constraints between operations that overlap in `events`.
     pub turns: Turns,
 }
 
-/// Renumbers values densely. Kept between partitions so that its room is made once.
+/// Assigns dense partition-local ids to values. Reuse it across partitions to allocate only once.
 #[derive(Clone, Debug, Default)]
 pub struct Renumber {
     local: Vec<u32>,
@@ -85,8 +86,7 @@ impl Renumber {
             return ABSENT;
         }
         if self.local[at] == 0 {
-            self.local[at] =
-                u32::try_from(self.vals.len()).expect("no more values than there are numbers for");
+            self.local[at] = u32::try_from(self.vals.len()).expect("value ids fit in 32 bits");
             self.vals.push(value);
         }
         Val(self.local[at])
@@ -119,7 +119,10 @@ impl Renumber {
 }
 
 impl<'a> Partition<'a> {
-    /// Puts these operations on a line. There are fewer than 2^31 of them.
+    /// Builds the event sequence of `operations`.
+    ///
+    /// # Panics
+    /// Panics if there are 2^31 operations or more.
     pub fn new(
         operations: impl Iterator<Item = Timed> + Clone,
         initial: Val,
@@ -144,8 +147,8 @@ impl<'a> Partition<'a> {
         }
     }
 
-    /// Merges the calls, which are in order, with the returns, of which only those of open
-    /// operations need to be known at any moment.
+    /// Merges the sorted calls with the returns. Only the returns of pending operations are kept in
+    /// the heap.
     fn in_order(
         operations: impl Iterator<Item = Timed> + Clone,
         values: &'a Values,
@@ -154,7 +157,10 @@ impl<'a> Partition<'a> {
         let (count, returning) = operations.clone().fold((0, 0), |(all, known), operation| {
             (all + 1, known + usize::from(operation.ret != NEVER))
         });
-        assert!(count < 1 << 31, "operations are numbered with 31 bits");
+        assert!(
+            count < 1 << 31,
+            "a partition holds fewer than 2^31 operations"
+        );
         let mut partition = Self {
             steps: Vec::with_capacity(count),
             events: Vec::with_capacity(count + returning),
@@ -193,7 +199,7 @@ impl<'a> Partition<'a> {
         partition
     }
 
-    /// The place of the next event.
+    /// Returns the position of the next event.
     fn place(&self) -> u32 {
         u32::try_from(self.events.len()).expect("two events for each of fewer than 2^31 operations")
     }
@@ -203,14 +209,15 @@ impl<'a> Partition<'a> {
         self.events.push(at * 2 + 1);
     }
 
-    /// The bytes of a value.
+    /// Returns the bytes of the value with this partition-local id.
     #[must_use]
     pub fn bytes(&self, value: Val) -> &'a [u8] {
         self.values.bytes(self.vals[value.0 as usize])
     }
 
-    /// One way in which it can have happened: where a process called as it returned, the return comes
-    /// first. What has an order there has one here. None where nobody did.
+    /// Returns a stricter partition in which each program-order constraint becomes real-time order:
+    /// the earlier operation returns just before the later one is called. Any linearization of the
+    /// result also linearizes `self`. Returns `None` if there are no such constraints.
     #[must_use]
     pub fn told_apart(&self) -> Option<Self> {
         if self.turns.is_empty() {
@@ -241,8 +248,8 @@ impl<'a> Partition<'a> {
         Some(apart)
     }
 
-    /// The history up to this place and not beyond: operations that have not returned by then are
-    /// open, and open reads are left out.
+    /// Returns the partition of the first `events` events. Operations that are still pending become
+    /// indeterminate, and pending reads are dropped.
     #[must_use]
     pub fn prefix(&self, events: usize) -> Self {
         let end = u32::try_from(events).unwrap_or(OPEN);
@@ -256,8 +263,8 @@ impl<'a> Partition<'a> {
         };
         for event in &self.events[..events.min(self.events.len())] {
             let at = (*event / 2) as usize;
-            let place =
-                u32::try_from(prefix.events.len()).expect("no more events than in the whole");
+            let place = u32::try_from(prefix.events.len())
+                .expect("a prefix is no longer than its partition");
             if event % 2 == 1 {
                 prefix.steps[kept[at] as usize].ret = place;
                 prefix.events.push(kept[at] * 2 + 1);
@@ -267,8 +274,8 @@ impl<'a> Partition<'a> {
             if step.ret >= end && matches!(step.what, What::Read(_) | What::Differs(_)) {
                 continue;
             }
-            kept[at] =
-                u32::try_from(prefix.steps.len()).expect("no more operations than in the whole");
+            kept[at] = u32::try_from(prefix.steps.len())
+                .expect("a prefix is no longer than its partition");
             prefix.events.push(kept[at] * 2);
             prefix.steps.push(Step {
                 call: place,
@@ -280,7 +287,7 @@ impl<'a> Partition<'a> {
     }
 }
 
-/// Where the log put each operation, by its owner's name for it.
+/// Looks up the log position of an operation by its [`Step::id`].
 pub type Places<'p> = &'p dyn Fn(u32) -> Option<Place>;
 
 #[cfg(test)]

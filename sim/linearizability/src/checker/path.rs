@@ -1,11 +1,11 @@
-//! How a configuration came about, so that a search can show an order and not only a verdict.
+//! Records how a search reached each configuration, so that it can return a linearization.
 
 use crate::checker::machine::Machine;
 use crate::checker::partition::Step;
 use crate::checker::room::room;
 use crate::history::spec::Effect;
 
-/// The tree of all orders that a search followed; number zero is its root.
+/// The tree of partial linearizations that a search has explored. Node 0 is the empty order.
 #[derive(Default)]
 pub struct Path {
     nodes: Vec<Node>,
@@ -18,7 +18,7 @@ struct Node {
 }
 
 impl Path {
-    /// The order that goes on with this operation, which took effect at the place `at`.
+    /// Adds a child of `parent` that linearizes `operation` at event position `at`. Returns its id.
     pub fn push(&mut self, parent: u32, operation: u32, at: u32) -> u32 {
         self.nodes.push(Node {
             parent,
@@ -28,24 +28,25 @@ impl Path {
         self.last()
     }
 
-    /// The number of the last operation that was added.
+    /// Returns the id of the most recently added node.
     pub fn last(&self) -> u32 {
         u32::try_from(self.nodes.len()).expect("the search's budget ends long before 2^32 steps")
     }
 
-    /// Forgets everything behind this number.
+    /// Removes all nodes with an id above `number`.
     pub fn truncate(&mut self, number: u32) {
         self.nodes.truncate(number as usize);
     }
 
-    /// What it takes, in bytes.
+    /// Returns the memory use in bytes.
     pub fn bytes(&self) -> usize {
         room(&self.nodes)
     }
 
-    /// The order that leads to a number. Operations that returned before `end` without a place of
-    /// their own were overwritten unseen: they stand before the first overwriting that they lived
-    /// to see.
+    /// Returns the linearization that ends at node `number`.
+    ///
+    /// An operation that returned before `end` but has no node was overwritten unobserved. It is
+    /// inserted before the first blind write that was linearized after its call.
     pub fn order<K: Machine>(
         &self,
         number: u32,

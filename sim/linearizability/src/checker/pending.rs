@@ -1,8 +1,8 @@
-//! Histories in which much is pending, with verdicts that are known by construction.
+//! Hard benchmark histories whose verdicts are known by construction.
 //!
-//! They are what is hard for one search or the other: many operations of unknown outcome over few
-//! values, many swaps at once, many clients. What a generator made by running operations is
-//! linearizable; where a write is lost at the end, it is not.
+//! Each is hard for at least one search: many indeterminate operations over few values, many
+//! concurrent compare-and-sets, or many clients. A generated history is linearizable, and appending
+//! a lost write makes it non-linearizable.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
@@ -11,17 +11,17 @@ use crate::checker::generate::{Shape, generate};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded};
 use crate::history::values::{ABSENT, Form, Val};
 
-/// A history and what is known of it.
+/// A benchmark history with its expected verdict.
 pub struct Known {
-    /// What it is called.
+    /// The name of the benchmark.
     pub name: &'static str,
     /// The history.
     pub history: History,
-    /// Its verdict.
+    /// Whether the history is linearizable.
     pub linearizable: bool,
 }
 
-/// Registers of five values under writes, swaps and reads.
+/// A register with five values, under equal shares of writes, compare-and-sets and reads.
 const FIVE: Shape = Shape {
     values: Some(5),
     writes: 33,
@@ -30,7 +30,7 @@ const FIVE: Shape = Shape {
     ..Shape::new(5_000, 5)
 };
 
-/// Twenty keys, and nearly a third of all operations unknown.
+/// Twenty keys, with 30% of the operations indeterminate.
 const ORDINARY: Shape = Shape {
     keys: 20,
     unknown: 1_800,
@@ -41,7 +41,7 @@ const ORDINARY: Shape = Shape {
     }
 };
 
-/// All of them.
+/// Returns all benchmark histories.
 #[must_use]
 pub fn all() -> Vec<Known> {
     let made = |name, shape| Known {
@@ -121,8 +121,8 @@ pub fn all() -> Vec<Known> {
     ]
 }
 
-/// Swaps that are all open at once and lead along a trail through a graph of so many values, no
-/// edge of it twice; then a read of where it ends.
+/// Returns `swaps` concurrent compare-and-sets that form a trail (a walk that repeats no edge)
+/// through the complete graph on `values` values, followed by a read of the trail's end.
 fn trail(values: u32, swaps: u32, seed: u64) -> History {
     let mut history = History::default();
     history.keys.push(ABSENT);
@@ -170,7 +170,7 @@ fn trail(values: u32, swaps: u32, seed: u64) -> History {
     history
 }
 
-/// A value that is written once, overwritten with another that is, and read after that.
+/// Appends two sequential writes of new values, then a stale read of the first.
 fn lose_a_write(history: &mut History) {
     let mut now = 1 + history
         .operations
@@ -195,7 +195,7 @@ fn lose_a_write(history: &mut History) {
     }
 }
 
-/// An operation of a process of its own, on the first key.
+/// Appends an operation on the first key, by a new process.
 fn push(history: &mut History, asked: Asked, outcome: Outcome, times: (u64, u64)) {
     let process = u32::try_from(history.processes.len()).expect("processes have 32-bit numbers");
     history.processes.push(i64::from(process));
@@ -218,7 +218,7 @@ mod tests {
     use crate::checker::check::{Verdict, check};
 
     #[test]
-    fn known_verdicts_come_out_within_a_part_of_the_budget() {
+    fn benchmark_histories_are_decided_within_20_million_steps() {
         let budget = Budget {
             steps: 20_000_000,
             ..Budget::default()

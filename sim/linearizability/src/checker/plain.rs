@@ -1,11 +1,9 @@
-//! A plain search, kept as plain as it can be: the yardstick for the others, and the second opinion
-//! on what they say.
+//! The textbook search, used as a baseline in benchmarks and as a cross-check in tests.
 //!
-//! It tries the operations that may come next in the order of their calls, one order at a time, and
-//! remembers every set of operations and state that led nowhere (Wing and Gong, "Testing and
-//! verifying concurrent objects", 1993; the memory is Lowe's, 2017; Porcupine does the same). It
-//! knows no frontier, no promises and no future, and shares nothing with the other algorithms but
-//! the machine.
+//! It tries the possible next operations in call order, backtracks, and memoises each pair of state
+//! and set of linearized operations (Wing and Gong, "Testing and verifying concurrent objects",
+//! 1993, with the memoisation of Lowe, 2017). Porcupine uses the same algorithm. It has no pruning
+//! rules and shares only the [`Machine`] with the other algorithms.
 
 use std::collections::BTreeSet;
 
@@ -13,10 +11,10 @@ use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::machine::Machine;
 use crate::checker::partition::{OPEN, Step};
 
-/// Whether there is an order. `steps` are in the order of their calls.
+/// Returns whether `steps`, which must be in call order, are linearizable.
 ///
 /// # Errors
-/// What was used up before it was known.
+/// Returns the limit that was exceeded before a verdict.
 pub fn plain<K: Machine>(
     machine: &mut K,
     steps: &[Step],
@@ -27,11 +25,11 @@ pub fn plain<K: Machine>(
     let mut left = steps.iter().filter(|step| step.ret != OPEN).count();
     let mut taken = vec![0u64; words];
     let mut seen: BTreeSet<(u32, Box<[u64]>)> = BTreeSet::new();
-    // What was taken, with the state before it.
+    // The linearized operations, each with the state before it.
     let mut order: Vec<(usize, u32)> = Vec::new();
     let mut state = machine.initial();
     let mut work = 0;
-    // Everything before it was taken.
+    // Every operation below this index is linearized.
     let mut low = 0;
     let mut from = 0;
     while left > 0 {
@@ -45,7 +43,7 @@ pub fn plain<K: Machine>(
         while low < steps.len() && !free(&taken, low) {
             low += 1;
         }
-        // What comes next was called before anything that is left returned.
+        // A candidate must have been called before the earliest return of the remaining operations.
         let mut by = OPEN;
         let mut found = None;
         for (at, step) in steps.iter().enumerate().skip(low) {

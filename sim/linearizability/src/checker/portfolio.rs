@@ -1,9 +1,9 @@
-//! Both searches on one history, in turns, under one budget.
+//! Interleaves the breadth-first and depth-first searches under one budget.
 //!
-//! The breadth-first search alone is at work as long as it gets on. Once it does many steps for an
-//! event, the depth-first search is given as many; after that they take turns, each turn longer
-//! than the last, so that the one that would end first does so at the cost of a few times its own.
-//! Turns are counted in steps, so that everything happens again on every machine.
+//! The breadth-first search runs alone while it needs few steps per event. Otherwise the
+//! depth-first search gets as many steps, and the two alternate in growing time slices. The total
+//! cost is a small multiple of that of the faster search. Slices are counted in steps, so the
+//! result is deterministic.
 
 use crate::checker::budget::Budget;
 use crate::checker::depth::Depth;
@@ -12,33 +12,34 @@ use crate::checker::mask::Mask;
 use crate::checker::partition::Step;
 use crate::checker::search::{Ending, Line, Remember, Search, widest};
 
-/// Which search came to the end.
+/// The search that produced a result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Part {
-    /// The one that keeps all configurations.
+    /// The breadth-first search.
     Breadth,
-    /// The one that follows one of them.
+    /// The depth-first search.
     Depth,
 }
 
-/// How a search ended, whose it was, and how many steps all took.
+/// The result of [`both`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Searched {
-    /// The ending.
+    /// The verdict.
     pub ending: Ending,
-    /// Who reached it.
+    /// The search that reached the verdict.
     pub part: Part,
-    /// The steps of both.
+    /// The total steps of both searches.
     pub steps: u64,
 }
 
-/// With so many steps for each event the breadth-first search gets on.
+/// The breadth-first search runs alone while it averages at most this many steps per event.
 const EASY: u64 = 32;
 
-/// The shortest turn, in steps.
+/// The minimum time slice, in steps.
 const TURN: u64 = 1 << 12;
 
-/// Searches from the start to the end. An order is given only by the depth-first search.
+/// Runs both searches until one ends. The result has an order only if the depth-first search found
+/// a linearization.
 pub fn both<K: Machine>(
     machine: &mut K,
     steps: &[Step],
@@ -90,7 +91,7 @@ fn turns<K: Machine, M: Mask>(
             }
         }
         if exhausted[1].is_none() {
-            // The machine's states serve both.
+            // The searches share the machine, so count its memory only once.
             let others = breadth.bytes() - breadth.machine.bytes();
             let left = budget.bytes.saturating_sub(others);
             let depth = depth.get_or_insert_with(|| {

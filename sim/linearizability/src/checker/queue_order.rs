@@ -1,25 +1,28 @@
-//! Queues whose values are enqueued once, decided in n log n.
+//! Decides queue histories in which each value is enqueued once, in O(n log n).
 //!
-//! A history of such a queue is linearizable exactly if
+//! Such a history is linearizable if and only if:
 //!
-//! 1. what was dequeued was enqueued, not later, and is dequeued once;
-//! 2. no value overtakes another: where one was enqueued before the other was, it is not still in
-//!    the queue after the other was taken out;
-//! 3. each dequeue that found the queue empty has a moment at which no value must be in it, between
-//!    the return of its enqueue and the call of its dequeue.
+//! 1. Every dequeued value is dequeued once, and not before it was enqueued.
+//! 2. No value overtakes another: if the enqueue of A precedes that of B, then A is not still in
+//!    the queue after B was dequeued.
+//! 3. Each dequeue that found the queue empty spans a moment at which no value must be in the
+//!    queue. A value must be there from the return of its enqueue to the call of its dequeue.
 //!
 //! These are the four patterns of Henzinger, Sezgin and Vafeiadis ("Aspect-oriented linearizability
-//! proofs", 2013); that they can be looked for in n log n is shown by Lee and Mathur (arXiv
-//! 2410.04581) and by Abdulla and others (arXiv 2509.17795). Operations of unknown outcome are ours:
-//! an enqueue of a value that nobody dequeued is left out. A dequeue may have taken any value, and
-//! whatever it took is no worse off than if it had stayed; so the values that stayed are given to
-//! these dequeues, those that were enqueued first to those that were called first: each of the
-//! three rules binds the earlier value at least as tightly as the later one.
+//! proofs", 2013). Lee and Mathur (arXiv 2410.04581) and Abdulla et al. (arXiv 2509.17795) show how
+//! to check them in O(n log n).
 //!
-//! The dequeues of a drain share one interval but are ordered, so their values were enqueued in that
-//! order too. Each enqueue is narrowed to start no earlier than its predecessor and to end no later
-//! than its successor. That is also sufficient: two values that a linearization has in the wrong order
-//! can then swap places. Likewise the drain finds the queue empty only after its last enqueue began.
+//! The handling of indeterminate operations is our extension. An indeterminate enqueue whose value
+//! is never dequeued is dropped. An indeterminate dequeue may have removed any value, and removing
+//! a value never breaks a rule. So the leftover values are assigned to these dequeues, earliest
+//! enqueue to earliest call, because each rule constrains an earlier value at least as much as a
+//! later one.
+//!
+//! The dequeues of a drain share one interval but are ordered, so their values were enqueued in
+//! that order too. Each enqueue is narrowed to start no earlier than its predecessor and to end no
+//! later than its successor. That is also sufficient: two values that a linearization has in the
+//! wrong order can then swap places. Likewise the drain finds the queue empty only after its last
+//! enqueue began.
 
 use std::collections::BTreeMap;
 
@@ -29,14 +32,14 @@ use crate::history::values::Val;
 
 /// A value in the queue.
 struct Value {
-    /// The places of the call and of the return of its enqueue.
+    /// The call and return positions of the value's enqueue.
     enqueue: (u32, u32),
-    /// Those of its dequeue, if there is one.
+    /// The call and return positions of the value's dequeue, if there is one.
     dequeue: Option<(u32, u32)>,
 }
 
-/// Whether there is an order; none if a value is enqueued twice. `continues_drain` tells whether the
-/// step with an id belongs to the same drain as the step before it.
+/// Returns whether the history is linearizable, or `None` if a value is enqueued twice.
+/// `continues_drain` tells whether the step with an id is in the same drain as the step before it.
 pub fn decide(
     steps: &[Step],
     operations: &[&QueueOperation],
@@ -60,9 +63,9 @@ pub fn decide(
                     return None;
                 }
             }
-            // Calls are in their order.
+            // `takes` stays sorted, because steps are in call order.
             QueueOperation::Take => takes.push(step.call),
-            // In the beginning of a history: nothing has come back yet.
+            // In a prefix of a history, a dequeue that has not returned yet is indeterminate.
             QueueOperation::Dequeue(_) if step.ret == OPEN => takes.push(step.call),
             QueueOperation::Dequeue(_) | QueueOperation::Empty => {}
         }
@@ -116,8 +119,8 @@ pub fn decide(
     Some(!overtakes(&values) && found_empty(&values, &empties, events))
 }
 
-/// Whether a value is in the queue after one that was enqueued later was taken out. The values are
-/// in the order of the returns of their enqueues.
+/// Returns whether a value is still in the queue after a value that was enqueued later has been
+/// dequeued. `values` is sorted by the return of the enqueue.
 fn overtakes(values: &[Value]) -> bool {
     let mut later: Vec<&Value> = values
         .iter()
@@ -125,7 +128,7 @@ fn overtakes(values: &[Value]) -> bool {
         .collect();
     later.sort_by_key(|value| value.enqueue.0);
     let mut earlier = values.iter().peekable();
-    // Until when one of those that were enqueued before is in the queue.
+    // The latest position up to which some earlier value must be in the queue.
     let mut until = 0;
     later.iter().any(|value| {
         while let Some(before) = earlier.next_if(|before| before.enqueue.1 < value.enqueue.0) {
@@ -135,12 +138,12 @@ fn overtakes(values: &[Value]) -> bool {
     })
 }
 
-/// Whether each of these dequeues has a moment at which the queue may be empty.
+/// Returns whether each interval in `empties` spans a moment at which the queue may be empty.
 fn found_empty(values: &[Value], empties: &[(u32, u32)], events: usize) -> bool {
     if empties.is_empty() {
         return true;
     }
-    // By place: how many more values must be in the queue behind it than before it.
+    // For each position, the change in the number of values that must be in the queue.
     let mut change = vec![0i64; events + 1];
     for value in values {
         let from = value.enqueue.1;
@@ -152,7 +155,7 @@ fn found_empty(values: &[Value], empties: &[(u32, u32)], events: usize) -> bool 
             }
         }
     }
-    // By place: the latest one up to it behind which the queue may be empty.
+    // For each position, the latest position up to it after which the queue may be empty.
     let mut latest = Vec::with_capacity(events);
     let (mut within, mut last) = (0, None);
     for place in 0u32.. {

@@ -1,10 +1,11 @@
-//! The register as a machine that knows the future.
+//! A register state machine that looks ahead in the history to merge equivalent states.
 //!
-//! All outcomes are known before the search starts, so it is known until when each value is still
-//! asked for. A value that nobody will ask for any more is *dead*, and all dead values are one
-//! state. Where values are appended to, a state matters only as the beginning of a value that will
-//! be asked for: it is kept as a range of the sorted list of those values and a length, so no
-//! concatenation is ever made, and a state that begins none of them is dead.
+//! All results are known before the search starts, so the last observation of each value is known
+//! too. A value that no remaining operation observes is *dead*, and all dead values are one state.
+//!
+//! With appends, a state matters only as a prefix of a value that will be observed. It is stored as
+//! a length and a range in the sorted list of observed values, so strings are never concatenated. A
+//! state that is a prefix of no such value is dead.
 
 use crate::checker::machine::Machine;
 use crate::checker::partition::{OPEN, Partition, Step};
@@ -14,26 +15,26 @@ use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
 use crate::history::values::{ABSENT, Val};
 
-/// All values that nobody asks for any more.
+/// The state that represents every value that no remaining operation observes.
 const DEAD: u32 = u32::MAX;
 
-/// A partition's register.
+/// The state machine of a register, specialised to the operations of one partition.
 pub struct RegisterMachine<'a> {
     operations: Operations<'a>,
     initial: u32,
-    /// By state: behind the place of the last return that asks for it, or for a value that begins
-    /// with it.
+    /// For each state, the position from which it is dead: one past the last return that observes
+    /// the state or, with appends, an extension of it.
     death: Vec<u32>,
-    /// Whether some operation only says what the state was not.
+    /// Whether any operation is a [`What::Differs`].
     differs: bool,
     endings: Option<Endings<'a>>,
 }
 
-/// What each operation says and does; the values are states, but for what is appended.
+/// The operations, with every value except an appended suffix expressed as a state id.
 enum Operations<'a> {
-    /// Values are states as they are.
+    /// Without appends, value ids are state ids.
     Same(&'a [Step]),
-    /// States are beginnings of values.
+    /// With appends, values are translated to the ids of prefix states.
     Translated(Vec<What>),
 }
 
@@ -47,7 +48,7 @@ impl Operations<'_> {
 }
 
 impl<'a> RegisterMachine<'a> {
-    /// The register of this partition.
+    /// Creates the machine for `partition`.
     #[must_use]
     pub fn new(partition: &'a Partition<'a>) -> Self {
         let mut asked = vec![0; partition.vals.len()];
@@ -163,7 +164,7 @@ impl Machine for RegisterMachine<'_> {
             What::Append(_) => return false,
             What::Read(_) | What::Differs(_) => return true,
         };
-        // To leave a dead value helps only those that ask for a difference.
+        // Writing a dead value can only help a `Differs` operation.
         !self.differs && self.alive(leaves, now) == DEAD
     }
 
@@ -176,19 +177,19 @@ impl Machine for RegisterMachine<'_> {
     }
 }
 
-/// States of a register that is appended to.
+/// The states of a register with appends: prefixes of the observed values.
 struct Endings<'a> {
-    /// Every value that is asked for, in order.
+    /// Every observed value, in lexicographic order.
     sorted: Vec<&'a [u8]>,
-    /// A tree of maxima over how long each is asked for.
+    /// A range-maximum segment tree over the position from which each value in `sorted` is dead.
     until: Vec<u32>,
-    /// By state: the range of `sorted` that begins with it, and how much of them it is. The first
-    /// is the absent state, which is appended to as if it were empty.
+    /// For each state, its length and the range of `sorted` that starts with it. State 0 is the
+    /// absent value, which appends treat as empty.
     rows: Vec<Row>,
     by_row: Table,
-    /// What each appended value is.
+    /// The bytes of each partition-local value, for looking up appended suffixes.
     tails: Vec<&'a [u8]>,
-    /// State, tail and the state that they make.
+    /// Memoised appends, as (state, suffix, resulting state).
     made: Vec<(u32, u32, u32)>,
     by_append: Table,
 }
@@ -233,7 +234,7 @@ impl<'a> Endings<'a> {
         }
     }
 
-    /// Until when any value of a range is asked for.
+    /// Returns the position from which all values in `sorted[low..high]` are dead.
     fn longest(&self, low: usize, high: usize) -> u32 {
         let size = self.sorted.len();
         let (mut low, mut high, mut longest) = (low + size, high + size, 0);
@@ -252,7 +253,7 @@ impl<'a> Endings<'a> {
         longest
     }
 
-    /// The part of a range that goes on with these bytes.
+    /// Returns the subrange of `row` whose values continue with `bytes`.
     fn narrow(&self, row: Row, bytes: &[u8]) -> Row {
         let rest = |value: &&'a [u8]| -> &'a [u8] { &value[row.len..] };
         let range = &self.sorted[row.low..row.high];
@@ -265,7 +266,7 @@ impl<'a> Endings<'a> {
         }
     }
 
-    /// What the states take.
+    /// Returns the memory used by the states, in bytes.
     fn bytes(&self) -> usize {
         room(&self.rows) + room(&self.made) + self.by_row.bytes() + self.by_append.bytes()
     }
@@ -310,4 +311,4 @@ impl<'a> Endings<'a> {
     }
 }
 
-const _: () = assert!(DEAD == OPEN, "both stand for what never comes");
+const _: () = assert!(DEAD == OPEN, "the searches reserve one sentinel for both");

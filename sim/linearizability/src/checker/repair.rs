@@ -1,13 +1,15 @@
-//! The log's order with the operations that have no place put where they show.
+//! Extends the log order with the operations that have no log position.
 //!
-//! Most of unknown outcome took effect just before the first operation that says something which the
-//! order cannot explain without them. So the order is replayed, and where an outcome does not fit, the
-//! shortest chain of unplaced unknown operations that makes it fit is put in. One of known outcome,
-//! as an answer from a replica's memory may be, has to go somewhere: a read where it first fits, and
-//! anything else as late as it can be, and earlier where that leads nowhere.
+//! An indeterminate operation usually took effect just before the first operation whose result
+//! needs it. So the log order is replayed, and wherever a result is illegal, the shortest sequence
+//! of unplaced indeterminate operations that makes it legal is inserted.
 //!
-//! What comes out is only a proposal: [`replay`](super::witness::replay) judges it like any other
-//! order, real time included, so a wrong guess costs time and nothing else.
+//! A completed operation can lack a position too, such as a reply from a replica's cache, and it
+//! must be inserted. A read goes to the first point where it is legal. Any other operation goes as
+//! late as possible, with backtracking to earlier points.
+//!
+//! The result is only a candidate. [`replay`](super::witness::replay) validates it, including
+//! real-time order, so a wrong guess only costs time.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
@@ -17,46 +19,50 @@ use crate::checker::machine::Machine;
 use crate::checker::partition::{OPEN, Step};
 use crate::history::spec::Effect;
 
-/// Longer chains are left to the search.
+/// The most indeterminate operations to insert at one point. Longer sequences are left to the
+/// search.
 const CHAIN_MAX: usize = 4;
 
-/// So many operations that are only compared count as one step.
+/// The number of comparisons that count as one step.
 const COMPARED: u64 = 16;
 
-/// The beginning of an order.
+/// A prefix of a candidate order.
 #[derive(Clone, Default)]
 struct Prefix {
-    /// How many operations it has, and how many of them are of the log's order.
+    /// The number of operations in the prefix. `placed` counts those from the log order.
     length: usize,
     placed: usize,
     state: u32,
-    /// The latest call of an operation that it has, and the earliest return of one that it lacks: what comes next was
-    /// called before that.
+    /// The latest call position in the prefix. `due` is the earliest return position outside it;
+    /// the next operation must have been called before `due`.
     now: u32,
     due: u32,
-    /// Of the known operations without a place: how many were called by then, and which of them it lacks.
+    /// The number of unplaced completed operations called before `due`. `open` lists those that are
+    /// not in the prefix yet.
     called: usize,
     open: Vec<u32>,
-    /// The unknown operations without a place that it lacks, by their calls.
+    /// The unplaced indeterminate operations that are not in the prefix, in call order.
     unknown: Rc<Vec<u32>>,
 }
 
-/// What all prefixes share.
+/// The state that all prefixes of one repair share.
 struct Repair<'a, K> {
     machine: &'a mut K,
     steps: &'a [Step],
-    /// The known operations without a place, by their calls.
+    /// The completed operations without a log position, in call order.
     known: Vec<u32>,
     /// The operations of the prefix that is being tried.
     repaired: Vec<u32>,
-    /// The steps and the bytes that guesses have taken.
+    /// The steps spent so far. `bytes` is the memory allocated so far.
     spent: u64,
     bytes: usize,
     budget: Budget,
 }
 
-/// An order that may be a witness, made of the log's order, and the steps that were spent on guesses. None when an
-/// outcome has no short explanation, or the guesses take more than a quarter of the budget.
+/// Extends the log `order` to a candidate linearization, and also returns the steps spent.
+///
+/// The candidate is `None` if some result needs more than four indeterminate operations, or if the
+/// repair exceeds a quarter of the budget.
 pub fn repair<K: Machine>(
     machine: &mut K,
     steps: &[Step],
@@ -87,7 +93,7 @@ pub fn repair<K: Machine>(
         bytes: 0,
         budget,
     };
-    // Each with the operation that is to follow it. The last is tried first.
+    // A stack of prefixes, each with the operation to append next.
     let mut ways = vec![(empty, None)];
     let mut seen = BTreeSet::new();
     while let Some((mut prefix, next)) = ways.pop()
@@ -101,13 +107,13 @@ pub fn repair<K: Machine>(
         if *placed == order.len() && open.is_empty() {
             return (Some(repair.repaired), repair.spent);
         }
-        // What only reads, and fits, takes nothing away from the others.
+        // A legal read can be taken at once, because it rules out no other order.
         if let Some(&read) = open.iter().find(|open| repair.reads(&prefix, **open)) {
             repair.spent += open.len() as u64;
             ways.push((prefix, Some(read)));
             continue;
         }
-        // Without known operations that lack a place there is one way.
+        // Without unplaced completed operations the repair never branches, so skip the memoisation.
         if !repair.known.is_empty() {
             let progress = (*placed, prefix.called, prefix.unknown.len());
             if !seen.insert((progress, prefix.state, open.clone())) {
@@ -130,7 +136,8 @@ impl<K: Machine> Repair<'_, K> {
             && self.bytes + self.machine.bytes() <= self.budget.bytes / 4
     }
 
-    /// Opens the known operations that may come next, given the earliest return in the rest of the log's order.
+    /// Adds to `prefix.open` the unplaced completed operations that may come next. `earliest` is
+    /// the earliest return in the rest of the log order.
     fn admit(&self, earliest: u32, prefix: &mut Prefix) {
         let step = |operation: &u32| self.steps[*operation as usize];
         let returns = prefix.open.iter().map(|open| step(open).ret);
@@ -144,20 +151,21 @@ impl<K: Machine> Repair<'_, K> {
         }
     }
 
-    /// Whether an operation only reads, and what it saw is there.
+    /// Returns whether `operation` is read-only and legal after `prefix`.
     fn reads(&mut self, prefix: &Prefix, operation: u32) -> bool {
         self.machine.effect(operation) == Effect::Read
             && (self.machine.step(prefix.state, operation, prefix.now)).is_some()
     }
 
-    /// Adds an operation, behind unknown ones if it needs them. Whether it fits.
+    /// Appends `operation`, after any indeterminate operations that it needs. Returns false if it
+    /// cannot be made legal.
     fn take(&mut self, prefix: &mut Prefix, operation: u32) -> bool {
         let step = self.steps[operation as usize];
         self.repaired.truncate(prefix.length);
         if let Some(next) = self.machine.step(prefix.state, operation, prefix.now) {
             prefix.state = next;
         } else if let Some((chain, next)) = self.explain(prefix, operation) {
-            // Other ways may keep the list as it is.
+            // Other prefixes may share the list, in which case it is copied.
             let is_copied = Rc::strong_count(&prefix.unknown) > 1;
             self.bytes += usize::from(is_copied) * size_of_val(&prefix.unknown[..]);
             self.spent += prefix.unknown.len() as u64 / COMPARED;
@@ -176,7 +184,8 @@ impl<K: Machine> Repair<'_, K> {
         true
     }
 
-    /// The shortest chain of unknown operations that may come next, after which this one fits; and the state behind it.
+    /// Returns the shortest sequence of indeterminate operations that makes `operation` legal, and
+    /// the state after `operation`.
     fn explain(&mut self, prefix: &Prefix, operation: u32) -> Option<(Vec<u32>, u32)> {
         let is_called = |unknown: &u32| self.steps[*unknown as usize].call < prefix.due;
         let called = &prefix.unknown[..prefix.unknown.partition_point(is_called)];
@@ -222,8 +231,8 @@ mod tests {
         }
     }
 
-    /// A put, an unknown delete and an unknown put, and a read that sees what the latter wrote or
-    /// something else.
+    /// Checks a put of "a", an indeterminate delete, an indeterminate put of "b", a successful cas
+    /// that expects `value`, and a read of nil.
     fn seen(value: &str) -> (Verdict, [usize; 5]) {
         let mut online = Online::new();
         for (process, action) in [
@@ -249,12 +258,12 @@ mod tests {
     }
 
     #[test]
-    fn unknown_operations_are_found_where_they_show() {
+    fn indeterminate_operations_are_inserted_where_observed() {
         assert_eq!(seen("b"), (Verdict::Linearizable, [1, 0, 0, 0, 0]));
     }
 
     #[test]
-    fn what_nobody_wrote_is_not_explained() {
+    fn unwritten_value_is_a_violation() {
         assert!(matches!(
             seen("nothing like it").0,
             Verdict::NotLinearizable { .. }
@@ -262,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_append_takes_effect_once() {
+    fn indeterminate_append_takes_effect_at_most_once() {
         let is_linearizable = |value| {
             let mut online = Online::new();
             online.invoke(1, &call(Action::Append(text("a"))), 1);
@@ -280,8 +289,8 @@ mod tests {
     }
 
     #[test]
-    fn guesses_are_paid_for() {
-        // Each read shows the latest unknown write that none has shown, and all the others are tried first.
+    fn repair_counts_against_the_budget() {
+        // Each read observes the latest unobserved indeterminate write, which repair tries last.
         let mut online = Online::new();
         let values = (0..200).map(|value: u64| (value, text(&value.to_string())));
         for (process, value) in values.clone() {
@@ -293,7 +302,7 @@ mod tests {
             let place = Some(Place::after(time));
             online.ok(200, Return::Value(Some(value)), place, time * 2 + 1);
         }
-        // While it is open, each way keeps its own list of them.
+        // While this delete is pending, each branch keeps its own list of indeterminate writes.
         online.invoke(201, &call(Action::Delete), 1);
         online.ok(201, Return::Done, None, 1000);
         let methods = |steps, bytes| online.verdict(Budget { steps, bytes }).methods;

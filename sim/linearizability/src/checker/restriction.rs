@@ -1,15 +1,13 @@
-//! A history restricted to some of its values: what cannot be ordered there cannot be ordered at
-//! all.
+//! Restricts a register history to a subset of its values. If the restriction is not linearizable,
+//! neither is the history.
 //!
-//! Values that a swap leads from and to belong together. Take a linearization and leave out every
-//! operation on values that are not kept, all that belong together at once: each operation that is
-//! left finds what it found before, because its maker is left too and everything that came between
-//! them and was left has changed nothing. So where the rest has no order, the whole has none.
-//! Operations that only say what was not there are left out as well; a history that appends has no
-//! such parts.
+//! A compare-and-set connects its old and new value, and connected values are kept or dropped
+//! together. Removing the operations on dropped values from a linearization leaves a linearization:
+//! each remaining read keeps its writer, and only reads lie between the two. [`What::Differs`]
+//! operations are always dropped. A history with appends cannot be restricted.
 //!
-//! That serves twice: to check what zones say by a search that knows nothing of them, and to let
-//! zones refute a history of which only some values are written once.
+//! This has two uses: confirming a zone contradiction with an independent search, and applying
+//! zones to a history in which only some values are written once.
 
 use crate::checker::budget::Budget;
 use crate::checker::contradiction::Contradiction;
@@ -21,16 +19,16 @@ use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::What;
 use crate::history::values::{ABSENT, Val};
 
-/// A part of a history, and by operation of it the number in the whole.
+/// A partition that is restricted to some of its values.
 pub struct Restricted<'a> {
-    /// The part.
+    /// The remaining operations.
     pub partition: Partition<'a>,
-    /// The numbers.
+    /// The index of each remaining operation in the original partition.
     pub numbers: Vec<u32>,
 }
 
-/// The operations on values that are written once, as far as everything that belongs together is;
-/// none if that is the whole, or nothing.
+/// Restricts `partition` to the groups of connected values that are each written once. Returns
+/// `None` if that keeps every operation or none.
 #[must_use]
 pub fn written_once<'a>(partition: &Partition<'a>) -> Option<Restricted<'a>> {
     if partition.appends {
@@ -51,7 +49,7 @@ pub fn written_once<'a>(partition: &Partition<'a>) -> Option<Restricted<'a>> {
     (!part.numbers.is_empty() && part.numbers.len() < partition.steps.len()).then_some(part)
 }
 
-/// What zones say of the part that is written once, if they refute it.
+/// Returns the contradiction that zones find among the values that are written once, if any.
 #[must_use]
 pub fn refuted(partition: &Partition<'_>) -> Option<Contradiction> {
     let part = written_once(partition)?;
@@ -61,8 +59,8 @@ pub fn refuted(partition: &Partition<'_>) -> Option<Contradiction> {
     }
 }
 
-/// Whether a search finds no order for what the operations of a contradiction are on. None where
-/// that cannot be told.
+/// Returns whether a search confirms `contradiction` on the values that it involves. Returns `None`
+/// if the partition cannot be restricted to them or the budget runs out.
 #[must_use]
 pub fn certified(
     partition: &Partition<'_>,
@@ -96,7 +94,7 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
     let initial = if kept(partition.initial) {
         partition.initial
     } else {
-        // Another value than any that is kept.
+        // Start from a fresh value that differs from every kept value.
         vals.push(ABSENT);
         Val(u32::try_from(partition.vals.len()).expect("values have 32-bit numbers"))
     };
@@ -113,7 +111,8 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
     let mut number_of = vec![OPEN; partition.steps.len()];
     for event in &partition.events {
         let at = event / 2;
-        let place = u32::try_from(part.events.len()).expect("no more events than in the whole");
+        let place = u32::try_from(part.events.len())
+            .expect("a restriction is no longer than its partition");
         let known = &mut number_of[at as usize];
         if event % 2 == 1 {
             if *known != OPEN {
@@ -128,7 +127,8 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
             What::Differs(_) | What::Append(_) => false,
         };
         if stays {
-            *known = u32::try_from(numbers.len()).expect("no more than in the whole");
+            *known = u32::try_from(numbers.len())
+                .expect("a restriction is no longer than its partition");
             numbers.push(at);
             part.events.push(*known * 2);
             part.steps.push(Step {
@@ -144,7 +144,7 @@ fn restricted<'a>(partition: &Partition<'a>, mut kept: impl FnMut(Val) -> bool) 
     }
 }
 
-/// Which values belong together.
+/// A union-find forest of the values that compare-and-sets connect.
 struct Together {
     parents: Vec<usize>,
 }

@@ -1,20 +1,20 @@
-//! What lists take, the room that they make for more included.
+//! Memory accounting for lists, including spare capacity.
 //!
-//! A vector that is full is copied into one twice as large, so that for a moment three times its
-//! size is there. A [`Pile`] never moves what is in it; it is for the lists that make up nearly all
-//! that a search takes.
+//! A full `Vec` is copied into one of twice the size, so it briefly needs three times its size. A
+//! [`Pile`] grows in fixed chunks and avoids that peak. It holds the lists that dominate the memory
+//! of a search.
 
 use std::ops::Index;
 
-/// How many entries a piece has.
+/// The number of entries in one chunk of a [`Pile`].
 const PIECE: usize = 1 << 12;
 
-/// What a vector takes, in bytes; of one that will soon be full, what it takes while it grows.
+/// Returns the allocated bytes of `list` or, if it is nearly full, the peak bytes while it grows.
 pub(super) fn room<T>(list: &Vec<T>) -> usize {
     soon(list.len(), list.capacity()) * size_of::<T>()
 }
 
-/// How many entries there is room for, at the moment or while more room is made.
+/// Returns `capacity`, or three times that if a reallocation is imminent.
 fn soon(len: usize, capacity: usize) -> usize {
     if len + len / 16 >= capacity {
         3 * capacity
@@ -23,7 +23,7 @@ fn soon(len: usize, capacity: usize) -> usize {
     }
 }
 
-/// A list that grows piece by piece and only at its end. The first piece grows as a vector does.
+/// An append-only list stored in fixed-size chunks. The first chunk grows like a `Vec`.
 #[derive(Clone)]
 pub(super) struct Pile<T> {
     pieces: Vec<Vec<T>>,
@@ -36,13 +36,13 @@ impl<T> Default for Pile<T> {
 }
 
 impl<T> Pile<T> {
-    /// How many entries it has.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         let full = self.pieces.len().saturating_sub(1);
         full * PIECE + self.pieces.last().map_or(0, Vec::len)
     }
 
-    /// Adds one at the end.
+    /// Appends an entry.
     pub fn push(&mut self, entry: T) {
         match self.pieces.last_mut() {
             Some(last) if last.len() < PIECE => last.push(entry),
@@ -55,12 +55,12 @@ impl<T> Pile<T> {
         }
     }
 
-    /// All of them in order.
+    /// Iterates over the entries in order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.pieces.iter().flatten()
     }
 
-    /// Forgets everything and keeps the first piece's room.
+    /// Removes all entries, and keeps the allocation of the first chunk.
     pub fn clear(&mut self) {
         self.pieces.truncate(1);
         if let Some(first) = self.pieces.first_mut() {
@@ -68,7 +68,7 @@ impl<T> Pile<T> {
         }
     }
 
-    /// What it takes, in bytes, apart from what its entries hold elsewhere.
+    /// Returns the memory use in bytes, excluding heap memory that the entries own.
     pub fn bytes(&self) -> usize {
         let places = match self.pieces.as_slice() {
             [] => 0,
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pile_is_a_list() {
+    fn chunked_list_behaves_like_a_vec() {
         let mut pile = Pile::default();
         assert_eq!((pile.len(), pile.bytes()), (0, 0));
         for round in [3 * PIECE + 5, PIECE, 7] {
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_large_pile_takes_what_is_in_it() {
+    fn large_chunked_list_has_under_two_percent_overhead() {
         let mut pile = Pile::default();
         for number in 0..100 * PIECE as u64 {
             pile.push(number);
@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vector_that_grows_is_there_twice() {
+    fn full_vec_is_charged_for_its_reallocation() {
         let mut list = Vec::with_capacity(64);
         list.push(0u32);
         assert_eq!(room(&list), 64 * 4);

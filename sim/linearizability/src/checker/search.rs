@@ -1,21 +1,23 @@
-//! The breadth-first search: just-in-time linearization over configurations.
+//! The breadth-first search: just-in-time linearization (Lowe, "Testing for linearizability",
+//! 2017).
 //!
-//! It walks through the calls and returns and keeps the set of all *configurations* that explain
-//! everything up to there: the state, which open operations have taken effect, and which of the
-//! unknown ones were used. Only when an operation returns must it have taken effect, and only then
-//! are orders of open operations tried that end with it (Lowe, "Testing for linearizability",
-//! 2017). Memory is that of the window of open operations, not of the history. What keeps the set
-//! small:
+//! The search scans the events and keeps every *configuration* that explains the history so far. A
+//! configuration is a state, the pending operations that have been linearized, and the
+//! indeterminate operations that have been used. An operation must be linearized by its return, and
+//! only then does the search try the orders of pending operations that end with it. Memory
+//! therefore depends on the *window* of pending operations, not on the length of the history.
 //!
-//! - operations that change nothing take effect as soon as the state allows;
-//! - an open operation that is possible in every state, and that is overwritten by another before
-//!   anyone looked, *may* have taken effect: it is left open whether it did, in one configuration
-//!   instead of two (the two bits of an operation in [`Configuration`]);
-//! - so an order in which such an operation is overwritten unseen is never tried, and an unknown
-//!   operation is used only if something needs it;
-//! - of open operations that do the same, the one that must return first is taken first;
-//! - a configuration is dropped if another has the same state and at least as much freedom;
-//! - states that no later operation can tell apart are one (see `register`).
+//! These rules keep the set of configurations small:
+//!
+//! - A read-only operation is linearized as soon as the state allows.
+//! - When a blind write is linearized, any pending operation that is legal in every state may have
+//!   happened just before it, unobserved. One configuration represents both possibilities; see the
+//!   two bits in `Configuration`.
+//! - Hence the search never tries an order that overwrites such an operation unobserved, and it
+//!   uses an indeterminate operation only when another operation needs its effect.
+//! - Among interchangeable pending operations, the one that returns first is linearized first.
+//! - A configuration is dropped if another has the same state and allows every continuation of it.
+//! - States that no later operation can distinguish are merged; see [`Machine::settle`].
 
 use std::collections::BTreeMap;
 
@@ -29,51 +31,53 @@ use crate::checker::used::UsedSets;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
 
-/// How a search ended.
+/// The result of a search.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// There is a linearization. The order is there if it was asked for.
+    /// The history is linearizable.
     Linearizable {
-        /// Operations in the order in which they took effect; unknown ones that did not are
-        /// missing.
+        /// The linearization, without the indeterminate operations that it does not use. Empty
+        /// under [`Remember::Verdict`].
         order: Vec<u32>,
     },
-    /// When this operation returns, no order explains everything that returned up to then.
+    /// The history is not linearizable: no order explains the events up to this operation's return.
     Stuck {
-        /// The operation.
+        /// The operation that cannot be linearized.
         operation: u32,
-        /// The place of its return: the last one of the shortest prefix that is not linearizable.
+        /// The position of its return, which ends the shortest non-linearizable prefix.
         place: u32,
-        /// The longest linearization of what came before, if it was asked for.
+        /// The longest partial linearization found. Empty under [`Remember::Verdict`].
         order: Vec<u32>,
     },
-    /// It took too much.
+    /// The search exceeded its budget.
     Exhausted(Exhausted),
 }
 
-/// Whether a search remembers the orders.
+/// Whether a search records linearizations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Remember {
-    /// Only the verdict.
+    /// Return only the verdict.
     Verdict,
-    /// The order too, which takes memory in proportion to the history.
+    /// Also return an order. This takes memory in proportion to the number of steps.
     Order,
 }
 
-/// Whether a part of a search came to its end.
+/// Whether the processing of a return finished, or paused at the end of a time slice.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Progress {
     Ended,
     Interrupted,
 }
 
-/// One way in which everything so far can be explained. An open operation of known outcome has two
-/// bits: that it may be regarded as done, and as not done. Both may be set. An operation that
-/// changes nothing is never held back, so its second bit stays set.
+/// One way to explain the events so far.
+///
+/// Each pending completed operation has a bit in `done` (it may be treated as linearized) and a bit
+/// in `undone` (it may be treated as not yet linearized). Both may be set. A read-only operation is
+/// never delayed, so its `undone` bit stays set.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Configuration<M> {
     pub(super) state: u32,
-    /// The unknown operations that took effect: a number of a set.
+    /// The linearized indeterminate operations, as a set id in [`UsedSets`].
     pub(super) used: u32,
     pub(super) done: M,
     pub(super) undone: M,
@@ -98,7 +102,7 @@ impl<M: Mask> Configuration<M> {
     }
 }
 
-/// Searches from the start to the end.
+/// Runs the breadth-first search over `events`.
 pub fn search<K: Machine>(
     machine: &mut K,
     steps: &[Step],
@@ -107,7 +111,6 @@ pub fn search<K: Machine>(
     budget: Budget,
 ) -> Ending {
     let line = Line { steps, events };
-    // Masks that are wide enough.
     match widest(steps, events) {
         0..=64 => Search::<K, [u64; 1]>::new(machine, line, 64, remember, budget).run(),
         65..=256 => Search::<K, [u64; 4]>::new(machine, line, 256, remember, budget).run(),
@@ -115,14 +118,14 @@ pub fn search<K: Machine>(
     }
 }
 
-/// What is searched: operations, and their calls and returns.
+/// The input of a search: the `steps` and `events` of a partition.
 #[derive(Clone, Copy)]
 pub(super) struct Line<'s> {
     pub(super) steps: &'s [Step],
     pub(super) events: &'s [u32],
 }
 
-/// The largest number of operations of known outcome that are open at once.
+/// Returns the maximum number of completed operations that are pending at once.
 pub(super) fn widest(steps: &[Step], events: &[u32]) -> usize {
     let (mut open, mut most) = (0usize, 0);
     for event in events {
@@ -140,26 +143,26 @@ pub(super) struct Search<'s, K, M> {
     pub(super) machine: &'s mut K,
     pub(super) steps: &'s [Step],
     events: &'s [u32],
-    /// The next event.
+    /// The position of the next event.
     at: usize,
-    /// While a return is worked on: the next configuration to go on from.
+    /// While the processing of a return is paused, the index of the next configuration to expand.
     returning: Option<usize>,
-    /// By place in the window: the open operation there.
+    /// The pending operation at each window index, or [`OPEN`] if the index is free.
     pub(super) window: Vec<u32>,
     pub(super) free: Vec<usize>,
     pub(super) readers: M,
-    /// Open operations that are possible in every state and change it.
+    /// The pending operations that change the state and are legal in every state.
     pub(super) total: M,
     pub(super) blind: M,
-    /// Open operations that change some state, blind ones apart.
+    /// The pending operations that may change the state and are not blind writes.
     pub(super) dependent: M,
-    /// By place: places of open operations that do the same and must return earlier.
+    /// For each window index, the interchangeable pending operations that return earlier.
     pub(super) twins: Vec<M>,
     pub(super) unknown_blind: Vec<u32>,
     pub(super) unknown_dependent: Vec<u32>,
-    /// By unknown operation: the latest before it that does the same. They are used in their order.
+    /// Maps an indeterminate operation to the previous interchangeable one, which is used first.
     pub(super) older: BTreeMap<u32, u32>,
-    /// With more unknown operations than this it is worth looking which can be forgotten.
+    /// The number of indeterminate operations above which `forget` runs.
     unknown_limit: usize,
     pub(super) used: UsedSets,
     pub(super) configurations: Vec<Configuration<M>>,
@@ -223,15 +226,15 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
 
     fn run(mut self) -> Ending {
         self.advance(u64::MAX)
-            .expect("no search does so many steps")
+            .expect("a search ends before 2^64 steps")
     }
 
-    /// How many events are behind it.
+    /// Returns the number of events processed.
     pub(super) fn passed(&self) -> usize {
         self.at
     }
 
-    /// Goes on until it has done so many steps in all; none if it has not ended by then.
+    /// Runs until the total step count reaches `until`. Returns `None` if the search has not ended.
     pub(super) fn advance(&mut self, until: u64) -> Option<Ending> {
         if self.bytes() > self.budget.bytes {
             return Some(Ending::Exhausted(Exhausted::Bytes));
@@ -239,7 +242,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         while let Some(event) = self.events.get(self.at) {
             let operation = event / 2;
             if self.returning.is_none() {
-                self.now = u32::try_from(self.at).expect("places have 32 bits");
+                self.now = u32::try_from(self.at).expect("event positions fit in 32 bits");
                 if event % 2 == 0 {
                     self.on_call(operation);
                     self.at += 1;
@@ -351,7 +354,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         self.twins[spot] = twins;
     }
 
-    /// Gives its memory back; it does not go on after that.
+    /// Frees the memory of the search, which must not be advanced afterwards.
     pub(super) fn forget_everything(&mut self) {
         self.configurations = Vec::new();
         self.next = Vec::new();
@@ -364,7 +367,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         self.places = 0;
     }
 
-    /// Finds every configuration in which the operation has taken effect, in `next`.
+    /// Fills `next` with every configuration in which the returning `operation` is linearized.
     fn on_return(
         &mut self,
         operation: u32,
@@ -413,8 +416,8 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         Ok(Progress::Ended)
     }
 
-    /// What the configurations take, and the room for more; and the twins of all places, whether
-    /// they are made yet or not.
+    /// Returns the memory use in bytes, including spare capacity and a `twins` mask for every
+    /// window index, allocated or not.
     pub(super) fn bytes(&self) -> usize {
         let held =
             self.configurations.len() + self.next.len() + self.stack.len() + self.seen_list.len();
@@ -453,7 +456,8 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         }
     }
 
-    /// Forgets unknown operations that are used everywhere, or can no longer matter.
+    /// Drops the indeterminate operations that every configuration has used or that no longer
+    /// matter.
     pub(super) fn forget(&mut self) {
         let (machine, now) = (&*self.machine, self.now);
         let everywhere = self.used.common(
@@ -476,12 +480,13 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             .retain(|operation, older| !gone(*operation) && !gone(*older));
     }
 
-    /// Drops configurations for which another does as well.
+    /// Drops each configuration whose continuations are all allowed by another configuration.
     fn drop_dominated(&mut self) {
         if self.next.len() < 2 {
             return;
         }
-        // Those with more freedom first, so that what is kept is never dropped later.
+        // Sort the least constrained first, so that no later entry dominates an entry that was
+        // kept.
         let used = &self.used;
         self.next.sort_by_cached_key(|c| {
             (
@@ -491,7 +496,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             )
         });
         let worst = self.machine.worst();
-        // Those that are kept move to the front.
+        // Survivors are moved to the front.
         let (mut group, mut kept) = (0, 0);
         'each: for at in 0..self.next.len() {
             let candidate = &self.next[at];
@@ -503,7 +508,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             } else {
                 group
             };
-            // Very large groups are compared with their freest members only.
+            // In a large group, compare only with the least constrained members.
             for other in self.next[from..kept].iter().take(COMPARED) {
                 if other.done.covers(&candidate.done)
                     && other.undone.covers(&candidate.undone)
@@ -518,8 +523,8 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         self.next.truncate(kept);
     }
 
-    /// The longest of the orders that lead to a configuration, with everything that returned before
-    /// `end`.
+    /// Returns the longest order that leads to a current configuration. It includes every operation
+    /// that returned before position `end`.
     fn longest(&self, end: u32) -> Vec<u32> {
         let Some(path) = &self.path else {
             return Vec::new();
@@ -531,7 +536,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         paths.max_by_key(Vec::len).unwrap_or_default()
     }
 
-    /// Whether a configuration of the exploration is new.
+    /// Marks a configuration as visited for the current return, and returns whether it was new.
     pub(super) fn unseen(&mut self, configuration: &Configuration<M>, fresh: bool) -> bool {
         let hash = mix(configuration.hash(), u64::from(fresh));
         let list = &self.seen_list;
@@ -554,15 +559,15 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     }
 }
 
-/// How many steps take as long as to compare an operation with so many others.
+/// Returns the cost in steps of comparing one operation with `others` operations.
 pub(super) const fn compared(others: usize) -> u64 {
     others as u64 / 16
 }
 
-/// What sorting takes for each configuration: its key, and its place.
+/// The bytes that sorting needs per configuration, for its key and its index.
 const SORTING: usize = 24;
 
-/// How many configurations of one state each new one is compared with.
+/// The maximum number of configurations that a new one is compared with for dominance.
 const COMPARED: usize = 128;
 
 #[cfg(test)]
@@ -574,7 +579,7 @@ mod tests {
     use crate::history::values::{ABSENT, Values};
 
     #[test]
-    fn many_operations_open_at_once_need_memory() {
+    fn wide_window_counts_against_the_memory_budget() {
         let writes = (0..4_000).map(|id| Timed {
             call: 0,
             ret: 1,
@@ -592,7 +597,7 @@ mod tests {
             let remember = Remember::Verdict;
             search(&mut machine, &line.steps, &line.events, remember, budget)
         };
-        // A bit for each two of them.
+        // The `twins` masks take one bit per pair of operations.
         assert_eq!(ending(1_900_000), Ending::Exhausted(Exhausted::Bytes));
         assert!(matches!(ending(3_000_000), Ending::Linearizable { .. }));
     }

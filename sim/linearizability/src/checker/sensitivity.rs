@@ -1,4 +1,5 @@
-//! Finds out whether a verdict rests on a convention, by checking the history under the opposite one.
+//! Detects whether a verdict depends on a convention, by checking the history under the opposite
+//! one.
 
 use crate::checker::budget::Budget;
 use crate::checker::check::Verdict;
@@ -9,7 +10,7 @@ use crate::history::values::{ABSENT, Form, Val};
 /// The most steps that one extra check may take: a twentieth of the default budget.
 const RECHECK_MAX_STEPS: u64 = 20_000_000;
 
-/// Returns a warning for each convention that the user did not choose and that `found` rests on.
+/// Returns a warning for each default convention that the verdict `found` depends on.
 pub fn convention_warnings(
     loaded: &mut LoadedHistory,
     wanted: &Wanted,

@@ -1,15 +1,15 @@
-//! Sets that are added to and read as a whole, decided in n log n.
+//! Decides histories of a grow-only set with whole-set reads, in O(n log n).
 //!
-//! What is never removed makes the reads a chain: of two, one saw all that the other saw, and stands
-//! behind it. Between them, and nowhere else, stand the adds of what only the later one saw. So the
-//! operations fall into blocks whose order is given, and within a block everything is free: there
-//! is an order exactly if nothing returned before something of an earlier block was called. Where a
-//! value is added several times, one add is enough, and best the one that was called first; the
-//! others may stand anywhere behind that block's beginning.
+//! Without removes, the reads form a chain under inclusion, which fixes their order. The add of a
+//! value lies between the last read that lacks it and the first read that has it. So the operations
+//! fall into blocks with a fixed order, and any order within a block is legal. The history is
+//! linearizable if and only if no operation returns before an operation of an earlier block is
+//! called. If a value is added several times, only the earliest call must lie in its block; the
+//! other adds may go anywhere after the start of that block.
 //!
-//! Sets of which single values are added, removed and asked for need no such thing: each value is
-//! an object of its own, as in Abdulla and others (arXiv 2509.17795) and in Lee and Mathur (arXiv
-//! 2410.04581); see `models`.
+//! A set without whole-set reads does not need this: [`models`](super::models) checks each value as
+//! a separate object, as do Abdulla et al. (arXiv 2509.17795) and Lee and Mathur (arXiv
+//! 2410.04581).
 
 use std::collections::BTreeMap;
 
@@ -21,13 +21,14 @@ use crate::history::values::Val;
 #[derive(Default)]
 struct Adds<'a> {
     steps: Vec<&'a Step>,
-    /// Whether one of them found that the value was not there.
+    /// Whether one of the adds reported that the value was absent.
     first: bool,
-    /// The number of the block of reads that first sees it.
+    /// The index of the first block of reads that contains the value.
     seen: Option<usize>,
 }
 
-/// Whether there is an order; none if anything is done but adding and reading all.
+/// Returns whether the history is linearizable. Returns `None` if it has operations other than adds
+/// and whole-set reads, or repeats an add that reported the value absent.
 pub fn decide(steps: &[Step], operations: &[&SetOperation]) -> Option<bool> {
     let mut adds: BTreeMap<Val, Adds<'_>> = BTreeMap::new();
     let mut reads: Vec<(&[Val], &Step)> = Vec::new();
@@ -68,19 +69,22 @@ pub fn decide(steps: &[Step], operations: &[&SetOperation]) -> Option<bool> {
         } else if members != before {
             return Some(false);
         }
-        blocks.last_mut().expect("one was pushed").push(step);
+        blocks
+            .last_mut()
+            .expect("the first read starts a block")
+            .push(step);
     }
     Some(in_order(&blocks, &adds))
 }
 
-/// Whether the blocks of reads, with the adds between them, can stand in this order.
+/// Returns whether the blocks of reads, with the adds between them, respect real-time order.
 fn in_order(blocks: &[Vec<&Step>], adds: &BTreeMap<Val, Adds<'_>>) -> bool {
     let mut between: Vec<Vec<&Adds<'_>>> = Vec::new();
     between.resize_with(blocks.len() + 1, Vec::new);
     for adds in adds.values() {
         between[adds.seen.unwrap_or(blocks.len())].push(adds);
     }
-    // The latest call of everything before.
+    // The latest call position in all earlier blocks.
     let mut latest = 0;
     for (at, adds) in between.iter().enumerate() {
         let all = adds.iter().flat_map(|adds| &adds.steps);
@@ -103,5 +107,5 @@ fn in_order(blocks: &[Vec<&Step>], adds: &BTreeMap<Val, Adds<'_>>) -> bool {
 
 const _: () = assert!(
     OPEN == u32::MAX,
-    "what never returns is not before anything"
+    "an indeterminate operation must precede no call"
 );

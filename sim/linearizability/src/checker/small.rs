@@ -1,7 +1,7 @@
-//! Small histories for the tests, and brute force over them.
+//! Small random register histories, and a brute-force checker for them.
 //!
-//! They are made by running operations one by one and reporting what they returned, some of it
-//! wrongly; so about half of them are linearizable, and many of the others are not by a hair.
+//! The generator runs the operations sequentially and corrupts some results. About half of the
+//! histories are linearizable, and many of the others only narrowly fail.
 
 use proptest::prelude::*;
 
@@ -9,7 +9,7 @@ use crate::checker::partition::Timed;
 use crate::history::recorded::{NEVER, What};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// What proptest draws for an operation.
+/// The random parameters of one operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Drawn {
     pub call: u8,
@@ -48,16 +48,16 @@ pub fn drawn(most: usize) -> impl Strategy<Value = Vec<Drawn>> {
     prop::collection::vec(one, 3..=most)
 }
 
-/// What kind of histories are made of the draws.
+/// The kind of history to generate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Shape {
     /// Few values, written often.
     Register,
-    /// Few values, and appends of pieces of each other.
+    /// Few values, with appended suffixes that are substrings of each other.
     Appends,
     /// Every value is written once.
     Unique,
-    /// Every value and every appended piece is written once.
+    /// Every value and every appended suffix is written once.
     UniqueAppends,
 }
 
@@ -78,7 +78,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
     let mut fresh = 0;
     let mut written = vec![ABSENT];
     let mut operations = Vec::new();
-    // The last part of each: when it takes effect, if it does.
+    // The linearization point and the index of each operation.
     let mut points: Vec<(u64, usize)> = Vec::new();
     for (id, draw) in (0u32..).zip(drawn) {
         let mut new = |values: &mut Values, few: u32| {
@@ -160,7 +160,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
             What::Read(value) => {
                 *value = match piece {
                     _ if !wrong => state,
-                    // As if the last append were done once more.
+                    // Simulate a duplicate of the last append.
                     Some(piece) if draw.other % 4 == 0 => joined(&mut values, state, piece),
                     _ => any,
                 };
@@ -170,7 +170,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
             What::Append(tail) => state = joined(&mut values, state, *tail),
             What::Cas { expected, new } if *expected == state => state = *new,
             What::Cas { .. } if unknown || wrong => {}
-            // A compare-and-set that fails has seen what was there.
+            // A failed compare-and-set is a read of the current value.
             What::Cas { .. } => operation.what = What::Read(state),
         }
     }
@@ -188,7 +188,7 @@ pub fn joined(values: &mut Values, head: Val, tail: Val) -> Val {
     values.text(&whole)
 }
 
-/// Tries every order; times are compared as they are.
+/// Returns whether the operations are linearizable, by trying every order on the raw timestamps.
 pub fn brute_force(
     operations: &[Timed],
     values: &mut Values,

@@ -1,8 +1,7 @@
-//! Small histories of sets, queues and transactions for the tests, and brute force over them, which
-//! knows the objects by itself.
+//! Small random histories of sets, queues and transactions, and a brute-force checker with its own
+//! implementation of those types.
 //!
-//! As in `small`, they are made by running operations one by one and reporting what they returned,
-//! some of it wrongly.
+//! The generator runs the operations sequentially and corrupts some results.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -11,7 +10,7 @@ use crate::history::input::Model;
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded};
 use crate::history::values::{ABSENT, Form, Val};
 
-/// A history and the object that it is of.
+/// A history and the initial state of its object.
 pub struct Small {
     pub history: History,
     start: State,
@@ -24,8 +23,8 @@ enum State {
     Registers(BTreeMap<Val, Val>),
 }
 
-/// What the draws are as operations on an object of this model. Unique: every value is enqueued or
-/// added once, and nothing is taken out of a set.
+/// Builds a history of `model` from `drawn`. With `unique`, each value is enqueued or added once,
+/// and a set that is read as a whole has no removes.
 pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
     let mut history = History::default();
     history.keys.push(ABSENT);
@@ -34,7 +33,7 @@ pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
         Model::Set => State::Set(BTreeSet::new()),
         _ => State::Registers(BTreeMap::new()),
     };
-    // A set has reads of the whole in half of the histories.
+    // Half of the set histories have whole-set reads.
     let whole = drawn
         .iter()
         .map(|draw| draw.other)
@@ -88,7 +87,8 @@ pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
         if !draw.unknown || draw.other.is_multiple_of(2) {
             run(&mut state, asked, &history);
         }
-        // Somebody else's answer, or that of a moment ago, is wrong at times.
+        // A wrong result comes from the initial state, the state after the operation, or an altered
+        // one.
         let seen = match (draw.wrong, draw.point % 3) {
             (false, _) => before,
             (true, 0) => start.clone(),
@@ -106,7 +106,7 @@ pub fn small_object(drawn: &[Drawn], model: Model, unique: bool) -> Small {
     Small { history, start }
 }
 
-/// One or two reads or writes of three registers.
+/// Returns a transaction of one or two accesses to three registers.
 fn transaction(draw: &Drawn, values: &mut crate::history::values::Values) -> Val {
     let [read, write] = ["read", "write"].map(|name| values.text(name.as_bytes()));
     let mut parts = Vec::new();
@@ -159,18 +159,21 @@ fn shuffled(state: &State, by: u8, history: &mut History) -> State {
     other
 }
 
-/// The parts of a transaction: whether it writes, the key, and the value if there is one.
+/// Returns the accesses of a transaction as (is a write, key, value if known).
 fn parts(history: &History, transaction: Val) -> Vec<(bool, Val, Option<Val>)> {
     let part = |part: &Val| {
-        let part = history.values.members(*part).expect("it is a list");
+        let part = history.values.members(*part).expect("an access is a list");
         let writes = history.values.bytes(part[0]) == b"write";
         (writes, part[1], part.get(2).copied())
     };
-    let parts = history.values.members(transaction).expect("it is a list");
+    let parts = history
+        .values
+        .members(transaction)
+        .expect("a transaction is a list");
     parts.iter().map(part).collect()
 }
 
-/// The effect of an operation that has it.
+/// Applies the effect of an operation to `state`.
 fn run(state: &mut State, asked: Asked, history: &History) {
     match (state, asked) {
         (State::Queue(queue), Asked::Enqueue(value)) => queue.push_back(value),
@@ -188,7 +191,8 @@ fn run(state: &mut State, asked: Asked, history: &History) {
     }
 }
 
-/// What an operation answers in a state. Of adds and removes only some say whether they changed it.
+/// Returns the result of an operation in `state`. With `reports_change`, an add or remove reports
+/// whether it changed the set.
 fn answer(state: &State, asked: Asked, tells: bool, history: &mut History) -> Outcome {
     let [no, yes] =
         ["false", "true"].map(|truth| history.values.intern(Form::Other, truth.as_bytes()));
@@ -224,13 +228,13 @@ fn answer(state: &State, asked: Asked, tells: bool, history: &mut History) -> Ou
 }
 
 impl Small {
-    /// Tries every order of these operations, of which the required ones must be in it.
+    /// Returns whether some legal order of `operations` contains all `required` ones.
     pub fn has_order(&self, operations: &[usize], required: &dyn Fn(usize) -> bool) -> bool {
         let mut left = operations.to_vec();
         self.orders(&mut left, required, &self.start)
     }
 
-    /// The same history, when nothing had come back yet of the operations that are not required.
+    /// Returns the history in which the operations that have not `returned` are indeterminate.
     pub fn before(&self, returned: &dyn Fn(usize) -> bool) -> Self {
         let mut history = self.history.clone();
         for (at, operation) in history.operations.iter_mut().enumerate() {
@@ -273,7 +277,7 @@ impl Small {
         false
     }
 
-    /// The state after an operation that answered as it did; none if it cannot have.
+    /// Returns the state after `operation`, or `None` if its result is impossible in `state`.
     fn after(&self, state: &State, operation: &Recorded) -> Option<State> {
         let history = &self.history;
         let mut after = state.clone();
@@ -298,7 +302,7 @@ impl Small {
                     parts(history, answer)
                         .into_iter()
                         .all(|(writes, key, value)| {
-                            let value = value.expect("an answer has all values");
+                            let value = value.expect("a completed transaction has all its values");
                             if writes {
                                 registers.insert(key, value);
                             }

@@ -1,4 +1,5 @@
-//! Every algorithm, alone and in the chain, against brute force over small histories.
+//! Compares each register algorithm, alone and in the pipeline, with brute force on small
+//! histories.
 
 use std::cell::RefCell;
 
@@ -27,7 +28,7 @@ use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, 
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// A partition's operations as if they were an input.
+/// Converts a partition back to timed operations, with event positions as times.
 fn retimed(partition: &Partition<'_>) -> Vec<Timed> {
     let global = |value: Val| partition.vals[value.0 as usize];
     let retimed = |step: &crate::checker::partition::Step| {
@@ -65,7 +66,7 @@ fn is_linearizable(partition: &Partition<'_>) -> bool {
     )
 }
 
-/// The register as a specification of a user's own, which promises nothing or what it can.
+/// The register as a user-defined specification, with or without [`Effect`] guarantees.
 struct Plain {
     promises: bool,
 }
@@ -131,7 +132,7 @@ fn in_bytes(partition: &Partition<'_>) -> Vec<Bytes> {
         .collect()
 }
 
-/// The same as a recorded history, if it can be told to a simulator's.
+/// Converts the operations to a recorded history. Returns `None` if [`Online`] cannot express one.
 pub(super) fn recorded(operations: &[Timed], values: &Values) -> Option<History> {
     let mut history = History {
         values: values.clone(),
@@ -197,7 +198,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     let Partition { steps, events, .. } = &partition;
     let mut machine = RegisterMachine::new(&partition);
 
-    // Each search with the register that knows the future, and what it says beside its verdict.
+    // Both searches with the look-ahead machine, including the order or prefix that they report.
     let budget = Budget::default();
     let endings = [
         search(&mut machine, steps, events, Remember::Order, budget),
@@ -206,7 +207,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     for ending in endings {
         match ending {
             Ending::Linearizable { order } => {
-                prop_assert!(truth, "a search finds an order where there is none");
+                prop_assert!(truth, "a search accepted a non-linearizable history");
                 prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
             }
             Ending::Stuck {
@@ -214,7 +215,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
                 place,
                 order,
             } => {
-                prop_assert!(!truth, "a search finds no order");
+                prop_assert!(!truth, "a search rejected a linearizable history");
                 prop_assert_eq!(steps[operation as usize].ret, place);
                 prop_assert!(
                     is_linearizable(&partition.prefix(place as usize)),
@@ -227,7 +228,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
                 let partial = replay(&mut machine, steps, &order);
                 prop_assert!(
                     matches!(partial, Err(Refuted::Missing { .. })),
-                    "{:?} is no linearization of a part: {:?}",
+                    "{:?} is not a partial linearization: {:?}",
                     order,
                     partial
                 );
@@ -240,7 +241,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         Ok(truth)
     );
 
-    // The search with a specification that promises nothing, and with one that does.
+    // Both searches with a user-defined specification, without and with guarantees.
     for promises in [false, true] {
         let (spec, operations) = (Plain { promises }, in_bytes(&partition));
         let mut machine = Interned::new(&spec, operations.iter().collect());
@@ -251,43 +252,52 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
             prop_assert_eq!(
                 matches!(found, Ending::Linearizable { .. }),
                 truth,
-                "{:?} with promises {}",
+                "{:?} with guarantees: {}",
                 found,
                 promises
             );
         }
     }
 
-    // Zones, which may say nothing.
+    // Zones, which may be inapplicable.
     let by_zones = zones(&partition);
     match &by_zones {
         Zones::Order(order) => {
-            prop_assert!(truth, "zones find an order where there is none");
+            prop_assert!(truth, "zones accepted a non-linearizable history");
             prop_assert_eq!(replay(&mut machine, steps, order), Ok(()));
             seen.zones[0] += 1;
         }
         Zones::Contradiction(contradiction) => {
-            prop_assert!(!truth, "zones see {:?} where there is none", contradiction);
+            prop_assert!(
+                !truth,
+                "zones reported {:?} in a linearizable history",
+                contradiction
+            );
             let certified = certified(&partition, contradiction, budget);
-            prop_assert_ne!(certified, Some(false), "{:?} is none", contradiction);
+            prop_assert_ne!(
+                certified,
+                Some(false),
+                "a search disproved {:?}",
+                contradiction
+            );
             seen.certified += u32::from(certified == Some(true));
             seen.zones[1] += 1;
         }
         Zones::Inapplicable => seen.zones[2] += 1,
     }
 
-    // Zones over the values that are written once, whatever the others are.
+    // Zones restricted to the values that are written once.
     if let Some(contradiction) = refuted(&partition) {
         prop_assert!(
             !truth,
-            "a part sees {:?} where there is none",
+            "a restriction reported {:?} in a linearizable history",
             contradiction
         );
         prop_assert_ne!(certified(&partition, &contradiction, budget), Some(false));
         seen.refuted += 1;
     }
 
-    // The witness takes the order of brute force, and no other.
+    // Replay accepts the brute-force order, and accepts no order of a non-linearizable history.
     let place_of = |id: u32| {
         found
             .iter()
@@ -300,11 +310,11 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     }
     let drawn_place = |id: u32| Some(Place::new(drawn[id as usize].point.into(), 0));
     if replay(&mut machine, steps, &log_order(steps, &drawn_place)).is_ok() {
-        prop_assert!(truth, "a witness where there is none");
+        prop_assert!(truth, "replay accepted a non-linearizable history");
         seen.witness += 1;
     }
 
-    // Known operations that have lost their right places find others, where no unknown one has to be guessed.
+    // Without indeterminate operations, repair always places the operations that lack a position.
     if truth && steps.iter().all(|step| step.ret != OPEN) {
         let some = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
         let (repaired, _) = repair(&mut machine, steps, &some, Budget::default());
@@ -312,18 +322,19 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         prop_assert_eq!(replayed, Some(Ok(())));
     }
 
-    // As it happens.
+    // The online recorder.
     if let Some(history) = recorded(&operations, &values) {
         let report = replayed(&history, Online::new()).verdict(Budget::default());
         prop_assert_eq!(
             report.verdict == Verdict::Linearizable,
             truth,
-            "{:?} as it happens",
+            "{:?} from the online recorder",
             report
         );
     }
 
-    // The chain, with the right places; wrong ones for all, for some, and for the known; and none.
+    // The pipeline with correct log positions, wrong ones (for all, some or only the completed
+    // operations), and none.
     let judged = judge(&partition, Some(&place_of), Budget::default());
     prop_assert_eq!(
         (
@@ -337,7 +348,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     let known = |id| drawn_place(id).filter(|_| is_known(id));
     let right = |id| place_of(id).filter(|_| is_known(id));
     let log = judge(&partition, Some(&right), Budget::default()).log;
-    prop_assert_eq!(log, None, "the right log is blamed");
+    prop_assert_eq!(log, None, "a correct log order was reported as wrong");
     let wrong: [Places<'_>; 3] = [&drawn_place, &some, &known];
     for places in wrong.map(Some).into_iter().chain([None]) {
         prop_assert_eq!(
@@ -356,13 +367,13 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     )
 }
 
-/// The same operations on a register that is not absent at the start.
+/// Checks the same operations on a register with a non-nil initial value.
 fn from_elsewhere(
     operations: &[Timed],
     values: &Values,
     initial: &str,
 ) -> Result<(), TestCaseError> {
-    // All small histories have it.
+    // Every small history has already interned this value.
     let initial = values.clone().text(initial.as_bytes());
     let truth = brute_force(operations, &mut values.clone(), initial, &mut Vec::new());
     let partition = Partition::new(
@@ -382,36 +393,52 @@ fn from_elsewhere(
     prop_assert_eq!(
         matches!(found, Ending::Linearizable { .. }),
         truth,
-        "{:?} from elsewhere",
+        "{:?} with an initial value",
         found
     );
     match zones(&partition) {
         Zones::Order(order) => {
-            prop_assert!(truth, "zones find an order where there is none");
+            prop_assert!(truth, "zones accepted a non-linearizable history");
             prop_assert_eq!(
                 replay(&mut RegisterMachine::new(&partition), steps, &order),
                 Ok(())
             );
         }
         Zones::Contradiction(contradiction) => {
-            prop_assert!(!truth, "zones see {:?} where there is none", contradiction);
+            prop_assert!(
+                !truth,
+                "zones reported {:?} in a linearizable history",
+                contradiction
+            );
             let certified = certified(&partition, &contradiction, Budget::default());
-            prop_assert_ne!(certified, Some(false), "{:?} is none", contradiction);
+            prop_assert_ne!(
+                certified,
+                Some(false),
+                "a search disproved {:?}",
+                contradiction
+            );
         }
         Zones::Inapplicable => {}
     }
-    prop_assert!(!truth || refuted(&partition).is_none(), "from elsewhere");
+    prop_assert!(
+        !truth || refuted(&partition).is_none(),
+        "with an initial value"
+    );
     let by_return = |id| {
         let ret = operations.iter().find(|one| one.id == id)?.ret;
         (ret != NEVER).then(|| Place::new(ret, 0))
     };
     let answer = judge(&partition, Some(&by_return), Budget::default()).answer;
-    prop_assert_eq!(answer == Answer::Linearizable, truth, "from elsewhere");
+    prop_assert_eq!(
+        answer == Answer::Linearizable,
+        truth,
+        "with an initial value"
+    );
     Ok(())
 }
 
 #[test]
-fn a_read_follows_the_command_at_its_place() {
+fn read_is_ordered_after_the_write_at_the_same_log_position() {
     use crate::checker::check::check;
     use crate::history::input::{Format, Model, read};
     let text = include_str!(
@@ -442,25 +469,25 @@ fn against_brute_force(shape: Shape, cases: u32, most: usize) -> Seen {
     let seen = seen.into_inner();
     assert!(
         seen.linearizable > cases / 8 && seen.not > cases / 8,
-        "the histories are one-sided: {seen:?}"
+        "too few histories have one of the verdicts: {seen:?}"
     );
     eprintln!("{shape:?} {seen:?}");
     seen
 }
 
 #[test]
-fn registers() {
+fn registers_agree_with_brute_force() {
     let seen = against_brute_force(Shape::Register, 80_000, 8);
     assert!(seen.refuted > 1_000, "{seen:?}");
 }
 
 #[test]
-fn appended_registers() {
+fn appends_agree_with_brute_force() {
     against_brute_force(Shape::Appends, 60_000, 8);
 }
 
 #[test]
-fn unique_values() {
+fn unique_writes_agree_with_brute_force() {
     let seen = against_brute_force(Shape::Unique, 60_000, 8);
     assert!(seen.certified > 5_000, "{seen:?}");
     assert!(
@@ -470,7 +497,7 @@ fn unique_values() {
 }
 
 #[test]
-fn unique_appends() {
+fn unique_appends_agree_with_brute_force() {
     let seen = against_brute_force(Shape::UniqueAppends, 60_000, 8);
     assert!(
         seen.zones[0] > 5_000 && seen.zones[1] > 5_000 && seen.zones[2] < 6_000,
@@ -478,8 +505,8 @@ fn unique_appends() {
     );
 }
 
-/// Too large for brute force, but two machines and zones must agree; and a wrong read among many is
-/// found or harmless for all of them alike.
+/// These histories are too large for brute force, so the two machines, the searches and zones are
+/// compared with each other. Some histories have one altered read.
 #[test]
 fn machines_and_zones_agree_on_larger_histories() {
     use crate::checker::check::ByKey;
@@ -489,7 +516,7 @@ fn machines_and_zones_agree_on_larger_histories() {
         let (values, appends) =
             [(None, 0), (None, 15), (Some(3), 0), (Some(4), 15)][(seed % 4) as usize];
         let unknown = if seed % 3 == 0 { 6 } else { 0 };
-        let clients = 3 + u32::try_from(seed % 7).expect("small");
+        let clients = 3 + u32::try_from(seed % 7).expect("the remainder is below 7");
         let mut history = generate(Shape {
             values,
             appends,

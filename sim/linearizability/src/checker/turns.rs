@@ -1,13 +1,13 @@
-//! Processes that call at the very time at which they returned.
+//! Enforces program order when a process calls at the timestamp of its own previous return.
 //!
-//! What different processes do at one time may have come in any order, so it overlaps; but each
-//! process does one thing after the other. No line of calls and returns can say both once two
-//! processes go on at one time: the return of each would stand before its own next call and behind
-//! the other's. So on the line all of it overlaps, and the machine keeps an operation back until the
-//! one before it has taken effect.
+//! Events of different processes with equal timestamps may have happened in any order, but each
+//! process is sequential. One event sequence cannot express both facts if two processes do this at
+//! the same time: each return would have to precede its own process's next call and follow the
+//! other's. So these operations overlap in the event sequence, and a wrapper around the state
+//! machine rejects an operation until its predecessor has been linearized.
 //!
-//! Left out is what a process does at one time to things that are checked apart: keys, the values of a set that
-//! is never read as a whole, registers that no transaction connects.
+//! This order is not enforced across parts that are checked separately: different keys, the values
+//! of a set that is never read as a whole, and registers that no transaction connects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ use crate::checker::partition::{OPEN, Partition, Step, Turns};
 use crate::history::recorded::History;
 use crate::history::spec::Effect;
 
-/// The turns among these operations, which are in the order of their calls.
+/// Returns the program-order constraints among `steps`, which are in call order.
 #[must_use]
 pub fn turns(history: &History, steps: &[Step]) -> Turns {
     let mut turns = Turns::new();
@@ -36,23 +36,24 @@ pub fn turns(history: &History, steps: &[Step]) -> Turns {
     turns
 }
 
-/// A machine whose operations wait for their turn.
+/// A [`Machine`] wrapper that rejects an operation until its program-order predecessor is
+/// linearized.
 pub struct InTurn<'a, K> {
     machine: K,
     steps: &'a [Step],
     turns: &'a Turns,
-    /// Those that others wait for.
+    /// The operations that are the predecessor in some constraint.
     awaited: BTreeSet<u32>,
-    /// States in which such operations have taken effect and the next ones have not: the machine's
-    /// own, and the operations, ascending. Every other state is the machine's own.
+    /// The states in which a predecessor is linearized but its successor is not: the inner state
+    /// and those predecessors, in ascending order. All other states keep the inner machine's id.
     waiting: Numbered<(u32, Vec<u32>)>,
 }
 
-/// The number of the first state in which something waits. No machine has so many of its own.
+/// The id of the first state in `InTurn::waiting`. No inner machine has this many states.
 const FIRST: u32 = 1 << 31;
 
 impl<'a, K: Machine> InTurn<'a, K> {
-    /// The machine of a line.
+    /// Wraps `machine` with the constraints of the partition.
     pub fn new(machine: K, line: &'a Partition<'_>) -> Self {
         Self {
             machine,
@@ -63,7 +64,7 @@ impl<'a, K: Machine> InTurn<'a, K> {
         }
     }
 
-    /// The machine's own state, and the operations that others wait for no longer.
+    /// Splits a state into the inner state and the linearized predecessors.
     fn parts(&self, state: u32) -> (u32, Vec<u32>) {
         if (FIRST..OPEN).contains(&state) {
             self.waiting.get(state - FIRST).clone()
@@ -157,7 +158,7 @@ mod tests {
     use crate::history::recorded::{NEVER, What};
     use crate::history::values::{ABSENT, Val};
 
-    /// Who did it, from when to when, what it was, and the values of its call and of its return.
+    /// A process, its call and return times, the function, the argument and the result.
     type Did<'a> = (u32, [u64; 2], &'a str, &'a str, &'a str);
 
     fn linearizable(model: Model, all: &[Did<'_>]) -> bool {
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_does_one_thing_after_the_other_within_one_time() {
+    fn program_order_holds_at_equal_timestamps() {
         let [one, two] = [
             (0, [1, 2], "write", "1", "1"),
             (0, [2, 2], "write", "2", "2"),
@@ -197,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn two_processes_go_on_at_one_time_in_any_order() {
+    fn different_processes_are_concurrent_at_equal_timestamps() {
         let writes = [
             (0, [1, 5], "write", "1", "1"),
             (0, [5, 6], "write", "2", "2"),
@@ -206,7 +207,7 @@ mod tests {
             (1, [1, 5], "read", "nil", "2"),
             (1, [5, 6], "read", "nil", "2"),
         ];
-        // Whoever's lines come first.
+        // The order of the lines must not matter.
         for all in [[writes, reads], [reads, writes]] {
             let mut all = all.concat();
             assert!(linearizable(Model::Register, &all));
@@ -215,8 +216,8 @@ mod tests {
         }
     }
 
-    /// The same draws, by three processes that often call as they return. Who stays unknown is
-    /// followed by another.
+    /// Assigns the operations to three clients that often call at the time of their last return.
+    /// After an indeterminate operation, a client continues as a new process.
     fn by_three(drawn: &[Drawn]) -> (Vec<Drawn>, Vec<u32>) {
         let mut processes = [(0, 0), (0, 1), (0, 2)];
         let mut fresh = 3;
@@ -239,7 +240,7 @@ mod tests {
         drawn.iter().map(moved).unzip()
     }
 
-    /// Tries every order.
+    /// Returns whether the operations in `left` are linearizable, by brute force.
     fn has_order(history: &History, left: &mut Vec<usize>, state: Val) -> bool {
         let at = |number: usize| &history.operations[number];
         if left.iter().all(|number| at(*number).ret == NEVER) {
@@ -269,9 +270,10 @@ mod tests {
     }
 
     #[test]
-    fn turns_against_brute_force() {
+    fn program_order_agrees_with_brute_force() {
         for shape in [Shape::Register, Shape::Unique] {
-            // Linearizable, not, and not for its turns alone.
+            // Counts of histories: linearizable, not linearizable, and violating only program
+            // order.
             let seen = RefCell::new([0; 3]);
             let mut runner = TestRunner::new(Config {
                 failure_persistence: None,

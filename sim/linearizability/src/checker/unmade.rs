@@ -1,10 +1,10 @@
-//! Values that came back though nobody can have put them there, in sets, queues and registers of
-//! transactions: looked for before any search, in n log n.
+//! Finds garbage reads in sets, queues and transactions, in O(n log n) and before any search.
 //!
-//! What is found must have been made by an operation that was called before it was found. What is
-//! taken away must have been made as often as it was taken up to then. A transaction sees its own
-//! writes, and one value of what it does not write. None of that depends on any order, so what
-//! breaks it refutes the history by itself.
+//! Three rules hold in every linearization, so breaking one refutes the history:
+//!
+//! - An observed value was produced by an operation that was called before the observer returned.
+//! - A value is dequeued at most as often as it has been enqueued by then.
+//! - A transaction reads its own writes, and its reads of any other register are repeatable.
 
 use std::collections::BTreeMap;
 
@@ -12,31 +12,34 @@ use crate::checker::contradiction::Contradiction;
 use crate::history::recorded::{History, Outcome, Recorded};
 use crate::history::values::Val;
 
-/// What an operation has to do with a value in a place: a register, or the whole of a set or queue.
+/// How an operation uses a value (second field) at a location (first field). The location is a
+/// register's key, or `ABSENT` for a set or queue.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Use {
-    /// It puts the value there.
+    /// The operation stores the value.
     Makes(Val, Val),
-    /// The value was there when it began.
+    /// The operation observes the value, which another operation must have stored.
     Finds(Val, Val),
-    /// The value was there, and is there once less.
+    /// The operation observes the value and removes one copy.
     Takes(Val, Val),
-    /// It saw the value there, and cannot have by what it did or saw itself.
+    /// The transaction reads the value, which contradicts its own earlier read or write.
     Denies(Val, Val),
 }
 
-/// A value that is made.
+/// The producers and consumers of one value at one location.
 #[derive(Default)]
 struct Made {
-    /// When those were called that make it, in order.
+    /// The call times of the operations that store the value, in ascending order.
     calls: Vec<u64>,
-    /// How often it was taken.
+    /// The number of copies removed so far.
     taken: usize,
 }
 
-/// The first operation to return that found a value which nobody can have made, as a contradiction
-/// of operations of the history. `uses` tells of an operation of known outcome what it has to do
-/// with which values, and of one of unknown outcome what it makes.
+/// Returns the garbage read that returned first, if any. Its operation is an index into the
+/// history.
+///
+/// `uses` appends the uses of an operation. Of an indeterminate operation, only [`Use::Makes`]
+/// counts.
 pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Option<Contradiction> {
     let mut made: BTreeMap<(u32, Val, Val), Made> = BTreeMap::new();
     let mut returned = Vec::new();
@@ -61,7 +64,7 @@ pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Opt
     for made in made.values_mut() {
         made.calls.sort_unstable();
     }
-    // As on the line that a search goes along: of equal returns, the earlier call's comes first.
+    // Break ties between equal return times by call time, as a partition does.
     returned.sort_unstable();
     for (ret, _, number) in returned {
         let operation = &history.operations[number as usize];
@@ -83,7 +86,7 @@ pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Opt
                             made.taken += 1;
                             made.taken
                         }
-                        // What it makes itself comes after what it found.
+                        // A transaction's own writes follow this read, so they cannot explain it.
                         _ if makes => {
                             let own = Use::Makes(place, value);
                             1 + used.iter().filter(|other| **other == own).count()
@@ -112,14 +115,14 @@ mod tests {
     use crate::checker::models::check_model;
     use crate::history::input::{Format, Model, read};
 
-    /// No search gets anywhere.
+    /// A budget too small for any search to finish.
     const BUDGET: Budget = Budget {
         steps: 40,
         bytes: 1 << 20,
     };
 
-    /// What is said of the last of these operations, which come one after another once as many
-    /// others as can be are pending: those that are called first, and never return.
+    /// Runs `others` sequentially while the `pending` operations never return. Returns the text of
+    /// the contradiction, which must concern the last operation.
     fn said(model: Model, pending: &[&str], others: &[[&str; 2]]) -> Option<String> {
         let mut lines = String::new();
         let mut event = |process: usize, kind: &str, what: &str| {
@@ -139,25 +142,26 @@ mod tests {
             return None;
         };
         let found = why.and_then(|why| why.contradiction)?;
-        let last = u32::try_from(history.operations.len()).expect("a few") - 1;
+        let last = u32::try_from(history.operations.len()).expect("the history is short") - 1;
         assert_eq!(found.operations(), [last], "{found:?}");
         Some(text::contradiction(&history, &found))
     }
 
-    /// Enough for a search to get lost in.
+    /// Repeats `kinds` often enough to make a search expensive.
     fn many<'a>(kinds: &[&'a str]) -> Vec<&'a str> {
         kinds.repeat(12)
     }
 
     #[test]
-    fn a_value_that_nobody_enqueued_is_not_dequeued() {
+    fn dequeue_of_a_value_never_enqueued_is_a_violation() {
         let enqueues = [":f :enqueue, :value 1", ":f :enqueue, :value 2"];
         let pending = many(&enqueues);
         let dequeue = |value| [":f :dequeue, :value nil", value];
         let said = |others: &[[&str; 2]]| said(Model::Queue, &pending, others);
         let nobody = said(&[dequeue(":f :dequeue, :value 9")]).expect("a contradiction");
         assert!(
-            nobody.starts_with("nobody can have enqueued 9 for this to take it:")
+            nobody
+                .starts_with("no operation can have enqueued 9 before this operation dequeued it:")
                 && nobody.contains("dequeue → 9"),
             "{nobody}"
         );
@@ -169,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_nobody_wrote_is_not_read() {
+    fn read_of_a_value_never_written_is_a_violation() {
         let pending = many(&[
             ":f :txn, :value [[:write :x 1] [:write :y 2]]",
             ":f :txn, :value [[:write :y 1] [:write :x 2]]",
@@ -179,10 +183,12 @@ mod tests {
         let nobody = said(read, ":f :txn, :value [[:read :x 1] [:read :y 9]]");
         let nobody = nobody.expect("a contradiction");
         assert!(
-            nobody.starts_with("nobody can have written 9 to :y for this to read it:"),
+            nobody.starts_with(
+                "no operation can have written 9 to :y before this operation read it:"
+            ),
             "{nobody}"
         );
-        // It writes it itself, but later.
+        // The transaction writes the value itself, but only after the read.
         let swap = ":f :txn, :value [[:read :x nil] [:write :x 7]]";
         let own = said(swap, ":f :txn, :value [[:read :x 7] [:write :x 7]]");
         assert!(own.is_some_and(|own| own.contains("written 7 to :x")));
@@ -202,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_nobody_added_is_not_found() {
+    fn set_member_that_was_never_added_is_a_violation() {
         let pending = many(&[
             ":f :add, :value 1",
             ":f :remove, :value 1",
@@ -212,7 +218,7 @@ mod tests {
         let read = ":f :read, :value nil";
         let nobody = said(read, ":f :read, :value [1 9]").expect("a contradiction");
         assert!(
-            nobody.starts_with("nobody can have added 9 for this to find it:"),
+            nobody.starts_with("no operation can have added 9 before this operation observed it:"),
             "{nobody}"
         );
         let contains = ":f :contains, :value 9";

@@ -1,16 +1,16 @@
-//! Sets of unknown operations that took effect. Few configurations use any and many use the same,
-//! so each set is kept once and known by a number.
+//! Interned sets of indeterminate operations that a configuration has linearized. Most
+//! configurations have the empty set and many share a set, so each set is stored once.
 
 use crate::checker::room::room;
 use crate::history::table::{Table, mix};
 
-/// The sets that the configurations of a search refer to. Number zero is the empty one.
+/// The interned sets of one search. Id 0 is the empty set.
 pub struct UsedSets {
     sets: Vec<Box<[u32]>>,
     table: Table,
-    /// Grown beyond this, the sets are worth going through.
+    /// The number of sets above which garbage collection is worthwhile.
     limit: usize,
-    /// What the operations of the sets take.
+    /// The heap bytes of the sets' members.
     bytes: usize,
 }
 
@@ -26,17 +26,17 @@ impl Default for UsedSets {
 }
 
 impl UsedSets {
-    /// The operations of a set, ascending.
+    /// Returns the members of a set, in ascending order.
     pub fn get(&self, set: u32) -> &[u32] {
         &self.sets[set as usize]
     }
 
-    /// Whether a set has an operation.
+    /// Returns whether `set` contains `operation`.
     pub fn has(&self, set: u32, operation: u32) -> bool {
         set != 0 && self.get(set).binary_search(&operation).is_ok()
     }
 
-    /// The set with one more.
+    /// Returns the id of `set` with `operation` added.
     pub fn with(&mut self, set: u32, operation: u32) -> u32 {
         let old = self.get(set);
         let at = old.partition_point(|other| *other < operation);
@@ -47,7 +47,7 @@ impl UsedSets {
         self.number(longer)
     }
 
-    /// A set of another collection, without those that are gone.
+    /// Interns the members of `set` for which `gone` is false, and returns the id.
     pub fn without(&mut self, set: &[u32], gone: impl Fn(u32) -> bool) -> u32 {
         self.number(
             set.iter()
@@ -75,12 +75,12 @@ impl UsedSets {
         number
     }
 
-    /// What all sets take, in bytes.
+    /// Returns the total memory use in bytes.
     pub fn bytes(&self) -> usize {
         self.bytes + room(&self.sets) + self.table.bytes()
     }
 
-    /// Whether all of one set is in another.
+    /// Returns whether `inner` is a subset of `outer`.
     pub fn within(&self, inner: u32, outer: u32) -> bool {
         if inner == 0 || inner == outer {
             return true;
@@ -98,12 +98,12 @@ impl UsedSets {
                 })
     }
 
-    /// Whether the sets have become many since they were last gone through.
+    /// Returns whether enough sets have accumulated to collect garbage.
     pub fn crowded(&self) -> bool {
         self.sets.len() > self.limit
     }
 
-    /// What all of these sets have.
+    /// Returns the intersection of `sets`.
     pub fn common(&self, mut sets: impl Iterator<Item = u32>) -> Vec<u32> {
         let mut common = sets
             .next()
@@ -114,8 +114,9 @@ impl UsedSets {
         common
     }
 
-    /// An empty collection to which this one's live sets are moved. The next time comes after as
-    /// many new sets as are alive now.
+    /// Returns an empty collection into which the caller copies the live sets. Its collection
+    /// threshold is the current number of sets, but at most twice the old threshold and at least
+    /// 64.
     pub fn rebuilt(&self) -> Self {
         Self {
             limit: 64.max(self.sets.len().min(self.limit * 2)),
@@ -129,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sets_are_kept_once() {
+    fn equal_sets_share_an_id() {
         let mut sets = UsedSets::default();
         let (three, five) = (sets.with(0, 3), sets.with(0, 5));
         let both = sets.with(three, 5);

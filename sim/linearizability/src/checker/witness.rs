@@ -1,29 +1,27 @@
-//! The witness check: a given order is replayed, and either explains the history or does not.
+//! Checks whether a given order is a linearization, by replaying it in linear time.
 //!
-//! An order is a witness if it holds every operation of known outcome, if each step has its outcome
-//! in the state that the steps before it left, and if no operation stands behind one that was
-//! called only after it had returned. That takes linear time; the log's own order takes a sort as
-//! well. A failure says nothing about the history, only about the order.
+//! The order must contain every completed operation, give each operation its recorded result, and
+//! respect real-time order. A failure refutes only that order, not the history.
 
 use crate::checker::machine::Machine;
 use crate::checker::partition::{OPEN, Places, Step};
 
-/// Why an order is no witness.
+/// The reason why an order is not a linearization.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Refuted {
-    /// An operation of known outcome has no place in it.
+    /// The order lacks a completed operation.
     Missing {
         /// The operation.
         operation: u32,
     },
-    /// Two operations stand the wrong way round: `later` returned before `earlier` was called.
+    /// The order violates real-time order: `later` returned before `earlier` was called.
     RealTime {
-        /// The one that stands first.
+        /// The operation that comes first in the order.
         earlier: u32,
-        /// The one that stands behind it.
+        /// The operation that comes later in the order.
         later: u32,
     },
-    /// An operation does not have its outcome in the state at its place.
+    /// An operation's result is impossible at its position in the order.
     Reply {
         /// The operation.
         operation: u32,
@@ -31,7 +29,7 @@ pub enum Refuted {
 }
 
 impl Refuted {
-    /// The same with other names for the operations.
+    /// Returns the reason with every operation id mapped through `name`.
     #[must_use]
     pub fn map(self, name: impl Fn(u32) -> u32) -> Self {
         match self {
@@ -49,13 +47,14 @@ impl Refuted {
     }
 }
 
-/// Replays an order.
+/// Checks that `order` is a linearization of `steps`.
 ///
 /// # Errors
-/// Where it breaks real time, or else the first thing that keeps it from being a witness.
+/// Returns the first violation of real-time order, else the first impossible result, else the first
+/// missing operation.
 ///
 /// # Panics
-/// When it has an operation twice: that is no order, and the fault of whoever made it.
+/// Panics if `order` contains an operation twice.
 pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
     in_real_time(steps, order)?;
     let (mut state, mut now) = (machine.initial(), 0);
@@ -63,10 +62,10 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
     for &operation in order {
         let step = &steps[operation as usize];
         let is_again = std::mem::replace(&mut is_placed[operation as usize], true);
-        assert!(!is_again, "an order has each operation once");
+        assert!(!is_again, "the order contains operation {operation} twice");
         now = now.max(step.call);
         state = machine.settle(state, now);
-        // An unknown swap that finds another value at its place does nothing.
+        // An indeterminate cas that finds another value here has no effect.
         let unchanged = (step.ret == OPEN).then_some(state);
         state = (machine.step(state, operation, now).or(unchanged))
             .ok_or(Refuted::Reply { operation })?;
@@ -76,7 +75,7 @@ pub fn replay<K: Machine>(machine: &mut K, steps: &[Step], order: &[u32]) -> Res
     missing.map_or(Ok(()), |operation| Err(Refuted::Missing { operation }))
 }
 
-/// No operation stands behind one that was called after it had returned.
+/// Checks that no operation is ordered after one that was called after it returned.
 fn in_real_time(steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
     let mut latest = (0, 0);
     for &later in order {
@@ -89,15 +88,15 @@ fn in_real_time(steps: &[Step], order: &[u32]) -> Result<(), Refuted> {
     Ok(())
 }
 
-/// The log's order: the operations that have a place, by it; at the same place reads behind what they follow, and
-/// among themselves by their calls.
+/// Returns the operations that have a log position, sorted by it. At equal positions, updates come
+/// before reads, and remaining ties are broken by call order.
 pub fn log_order(steps: &[Step], places: Places<'_>) -> Vec<u32> {
     let mut placed = Vec::with_capacity(steps.len());
     for (operation, step) in (0u32..).zip(steps) {
         placed.extend(places(step.id).map(|place| (place, step.only_reads(), operation)));
     }
     if !placed.is_sorted() {
-        // Steps are in the order of their calls, which decides among equals.
+        // Steps are in call order, so the operation index breaks ties.
         placed.sort();
     }
     let order = placed.into_iter().map(|(_, _, operation)| operation);
@@ -114,8 +113,9 @@ mod tests {
     use crate::history::recorded::Asked;
 
     #[test]
-    fn an_order_that_a_search_finds_does_not_excuse_the_log() {
-        // The unknown write took effect later than its place says. A value is written twice, so zones cannot decide.
+    fn wrong_log_order_is_reported_even_if_a_search_finds_a_linearization() {
+        // The indeterminate write took effect later than its log position says. One value is
+        // written twice, so zones cannot decide the history.
         let lines = r#"{"process":0,"type":"invoke","f":"write","key":"x","value":"1","time":1}
             {"process":0,"type":"ok","f":"write","key":"x","value":"1","time":2,"slot":1}
             {"process":1,"type":"invoke","f":"write","key":"x","value":"2","time":3}
@@ -133,12 +133,16 @@ mod tests {
         let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("a history");
         let report = check(&history, Budget::default());
         assert_eq!(report.verdict, Verdict::Linearizable);
-        assert_eq!(report.methods[..2], [0, 0], "only a search can say so");
+        assert_eq!(
+            report.methods[..2],
+            [0, 0],
+            "only a search can decide this history"
+        );
         assert!(report.log.is_some());
     }
 
     #[test]
-    fn a_right_log_is_not_blamed_for_what_unknown_operations_did() {
+    fn correct_log_order_is_not_blamed_for_indeterminate_operations() {
         let last = |value| {
             format!(
                 r#"{{"process":9,"type":"invoke","f":"read","key":"x","value":null,"time":8}}
@@ -161,8 +165,8 @@ mod tests {
     }
 
     #[test]
-    fn what_has_no_place_does_not_hide_what_is_certainly_wrong_with_the_log() {
-        // The log has the two writes the wrong way round.
+    fn unplaced_operations_do_not_hide_a_wrong_log_order() {
+        // The log has the two writes in the wrong order.
         let blamed = |first: &str, overlap: u32| {
             let lines = format!(
                 r#"{first}
@@ -194,7 +198,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_need_no_place_where_writes_have_one() {
+    fn log_positions_of_writes_alone_suffice() {
         let mut history = generate(Shape {
             values: Some(20),
             places: true,
@@ -211,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_answers_without_a_place_leave_the_search_short() {
+    fn a_few_missing_log_positions_keep_the_check_cheap() {
         let mut history = generate(Shape {
             values: Some(20),
             swaps: 20,

@@ -1,18 +1,19 @@
-//! Zones: histories in which every value is written once are decided in n log n (Gibbons and
-//! Korach, "Testing shared memories", 1997).
+//! Decides register histories with unique writes in O(n log n) (Gibbons and Korach, "Testing shared
+//! memories", 1997).
 //!
-//! If a value is written once, all operations that saw it stand together in any order: a *block*,
-//! with its writer first. A successful compare-and-set belongs to the block of the value that it
-//! found and goes on with its own; so does an append, whose place in the chain is told by any value
-//! that contains it. Within a block the order is given, readers of one version apart. Block A must
-//! stand before block B if something of A returned before something of B was called, that is, if
-//! A's earliest return lies before B's latest call; and a history is linearizable exactly if no two
-//! blocks must each stand before the other. Unknown operations that nobody saw did not take effect;
-//! those that somebody saw did.
+//! If a value is written once, its write and all its reads are contiguous in every linearization.
+//! They form a *block*. A successful compare-and-set extends the block of the value that it found.
+//! So does an append, whose predecessor is given by any observed value that contains it. The order
+//! within a block is fixed, except among the reads of one version.
 //!
-//! What this cannot do it leaves alone ([`Zones::Inapplicable`]): values that are written twice,
-//! values that can be read as two different chains of appends, deletes beside appends, and a failed
-//! compare-and-set that only says what it did not find, where it finds no place after the fact.
+//! A block's *zone* is the interval between its earliest return and its latest call. Block A must
+//! precede block B if A's earliest return is before B's latest call. The history is linearizable if
+//! and only if no two blocks must each precede the other. An indeterminate operation is taken to
+//! have happened exactly if its effect was observed.
+//!
+//! The result is [`Zones::Inapplicable`] if a value is written twice, a value splits into appends
+//! in two ways, deletes are mixed with appends, or a failed compare-and-set that does not report
+//! the value it found cannot be inserted into the order afterwards.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -23,37 +24,36 @@ use crate::checker::partition::{OPEN, Partition};
 use crate::history::recorded::What;
 use crate::history::values::{ABSENT, Val};
 
-/// What zones say about a partition.
+/// The result of the zone algorithm.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Zones {
-    /// This order explains it.
+    /// The partition is linearizable in this order.
     Order(Vec<u32>),
-    /// Nothing does.
+    /// The partition is not linearizable.
     Contradiction(Contradiction),
-    /// They say nothing.
+    /// The algorithm cannot decide the partition.
     Inapplicable,
 }
 
-/// No version, or no operation.
+/// The sentinel for a missing version or operation.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// What a value was at one time: made by one operation, seen by others. The first version is the
-/// one at the start.
+/// One value of the register, written by one operation. Version 0 is the initial value.
 #[derive(Clone, Copy)]
 pub(super) struct Version {
-    /// The operation that made it; none for the first.
+    /// The operation that wrote the version, or [`NONE`] for the initial value.
     pub(super) maker: u32,
-    /// The version before it in its block, if it is not the first there.
+    /// The previous version in the block, or [`NONE`].
     pub(super) parent: u32,
-    /// The version after it in its block.
+    /// The next version in the block, or [`NONE`].
     pub(super) child: u32,
-    /// Whether it was there for certain.
+    /// Whether the register certainly held this version.
     pub(super) effective: bool,
-    /// The first of those that saw it.
+    /// The head of the list of the version's reads, which is linked through `Builder::next_reader`.
     readers: u32,
 }
 
-/// Decides a partition, if it can.
+/// Runs the zone algorithm on `partition`.
 #[must_use]
 pub fn zones(partition: &Partition<'_>) -> Zones {
     match Builder::new(partition).map(Builder::decide) {
@@ -66,7 +66,7 @@ pub fn zones(partition: &Partition<'_>) -> Zones {
 struct Builder<'p, 'a> {
     partition: &'p Partition<'a>,
     versions: Vec<Version>,
-    /// By value that was written as a whole: its version.
+    /// The version of each value that a write or cas stored, by value id.
     whole: Vec<u32>,
     chains: Option<Chains<'a>>,
     next_reader: Vec<u32>,
@@ -74,8 +74,8 @@ struct Builder<'p, 'a> {
     differs: Vec<(u32, Val)>,
 }
 
-/// A block's zone: the earliest return and the latest call, each with its operation. Places count
-/// from 1; the version at the start has 0.
+/// A block and its zone. `finish` is the earliest return and `start` the latest call, each as
+/// (position + 1, operation). The initial value has position 0.
 struct Block {
     root: u32,
     finish: (u32, u32),
@@ -89,7 +89,7 @@ impl Block {
 }
 
 impl<'p, 'a> Builder<'p, 'a> {
-    /// Finds who made what; none if something was made twice.
+    /// Creates one version per update. Returns `None` if the writes are not unique.
     fn new(partition: &'p Partition<'a>) -> Option<Self> {
         let steps = &partition.steps;
         let mut whole = vec![NONE; partition.vals.len()];
@@ -147,7 +147,7 @@ impl<'p, 'a> Builder<'p, 'a> {
             .sort_unstable_by_key(|block| (block.finish.0.min(block.start.0), block.is_forward()));
         contradiction(&blocks)?;
         let mut order = Vec::with_capacity(self.partition.steps.len());
-        // By place in the order: the version behind it.
+        // `states[i]` is the current version after the first `i` operations of the order.
         let mut states = vec![0];
         for block in &blocks {
             let mut version = block.root;
@@ -168,9 +168,9 @@ impl<'p, 'a> Builder<'p, 'a> {
         }
     }
 
-    /// Joins every observation with the version that it saw; none if it cannot be told which.
+    /// Links every observation to the version that it saw. Returns `None` if that is ambiguous.
     fn see_all(&mut self) -> Result<Option<()>, Contradiction> {
-        // Backwards, so that the readers of a version are in the order of their calls.
+        // Iterate backwards, so that each version's list of reads ends up in call order.
         for operation in (0..self.partition.steps.len()).rev() {
             let step = self.partition.steps[operation];
             let number = u32::try_from(operation).expect("operations have 32-bit numbers");
@@ -198,7 +198,8 @@ impl<'p, 'a> Builder<'p, 'a> {
         Ok(Some(()))
     }
 
-    /// The version that a value is; none if it could be several.
+    /// Returns the version that has `value` and marks it effective. Returns `None` if it is
+    /// ambiguous.
     fn find(&mut self, value: Val, seer: u32) -> Result<Option<u32>, Contradiction> {
         let Some(chains) = &mut self.chains else {
             let version = self.whole[value.0 as usize];
@@ -232,7 +233,8 @@ impl<'p, 'a> Builder<'p, 'a> {
         }
     }
 
-    /// Versions that were there need what they were made of. False if that cannot be told.
+    /// Links each newly effective cas to the version that it replaced, which is then effective too.
+    /// Returns false if that version is ambiguous.
     fn work_off(&mut self) -> Result<bool, Contradiction> {
         while let Some(version) = self.waiting.pop() {
             let maker = self.versions[version as usize].maker;
@@ -287,14 +289,15 @@ impl<'p, 'a> Builder<'p, 'a> {
         })
     }
 
-    /// Every block with its zone, each right in itself.
+    /// Returns all blocks with their zones, after checking real-time order within each block.
     fn blocks(&self) -> Result<Vec<Block>, Contradiction> {
         let mut blocks = Vec::new();
         let (mut there, mut met) = (0, 0);
         for (number, version) in (0u32..).zip(&self.versions) {
             let known =
                 version.maker != NONE && self.partition.steps[version.maker as usize].ret != OPEN;
-            // A known append that nobody saw was overwritten, or comes last: it stands alone.
+            // A completed append that was never observed is overwritten or last, so it is its own
+            // block.
             let alone = known && !version.effective;
             there += usize::from(version.effective || alone);
             if version.parent == NONE && (version.effective && !self.is_cas(version) || alone) {
@@ -304,7 +307,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         if there == met {
             return Ok(blocks);
         }
-        // What is left was made of each other, in a ring.
+        // The remaining versions form a cycle of compare-and-sets, so none was ever written.
         let mut reached = vec![false; self.versions.len()];
         for block in &blocks {
             let mut version = block.root;
@@ -337,7 +340,7 @@ impl<'p, 'a> Builder<'p, 'a> {
             start: (0, NONE),
         };
         let (mut version, mut met) = (root, 0);
-        // The latest call of all earlier versions, and of this one.
+        // The latest call among the operations that must precede the current one.
         let mut before = (0, NONE);
         while version != NONE {
             met += 1;
@@ -371,7 +374,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         Ok(met)
     }
 
-    /// Finds each operation that saw only what was not there a place in the order.
+    /// Inserts each [`What::Differs`] operation into `order` at a point where it is legal.
     fn place_differs(&self, order: &[u32], states: &[u32]) -> Result<Zones, Contradiction> {
         let steps = &self.partition.steps;
         let mut latest_call = Vec::with_capacity(order.len() + 1);
@@ -390,7 +393,7 @@ impl<'p, 'a> Builder<'p, 'a> {
             };
         }
         let mut inserted: Vec<(usize, u32)> = Vec::with_capacity(self.differs.len());
-        // Those that returned before the next one's call stand before it too.
+        // Keep real-time order among the inserted operations too.
         let (mut returning, mut behind) = (BinaryHeap::<Reverse<(u32, usize)>>::new(), 0);
         for &(operation, value) in self.differs.iter().rev() {
             let step = steps[operation as usize];
@@ -426,7 +429,8 @@ impl<'p, 'a> Builder<'p, 'a> {
         Ok(Zones::Order(whole))
     }
 
-    /// Whether a version must have been there while an operation found another.
+    /// Returns a contradiction if `version` was current throughout `operation`, which did not find
+    /// it.
     fn forced(&self, operation: u32, version: u32) -> Result<(), Contradiction> {
         let step = self.partition.steps[operation as usize];
         let Version { maker, .. } = self.versions[version as usize];
@@ -450,8 +454,7 @@ impl<'p, 'a> Builder<'p, 'a> {
     }
 }
 
-/// Looks for two blocks of which each must stand before the other. The blocks are in the order of
-/// their zones.
+/// Looks for two blocks that must each precede the other. `blocks` is sorted by zone.
 fn contradiction(blocks: &[Block]) -> Result<(), Contradiction> {
     let torn = |one: &Block, other: &Block| {
         let known = |operation: u32| (operation != NONE).then_some(operation);
@@ -489,5 +492,5 @@ fn contradiction(blocks: &[Block]) -> Result<(), Contradiction> {
 
 const _: () = assert!(
     ABSENT.0 == 0,
-    "the first number within a partition is the absent value"
+    "partition-local id 0 must be the absent value"
 );

@@ -1,4 +1,4 @@
-//! Writes histories as lines of JSON, as `check-history --input synod` reads them.
+//! Writes a history as JSON lines, in the format that `check-history --input synod` reads.
 
 use std::io::{self, Write};
 
@@ -7,11 +7,11 @@ use serde_json::Value;
 use crate::history::recorded::{Asked, History, Outcome, Recorded};
 use crate::history::values::{ABSENT, Val};
 
-/// Writes a history, a call or a return a line, in the order of their times. Strings that are not
-/// UTF-8 are written with U+FFFD in the place of what is not.
+/// Writes one line per invocation or completion, in time order. Invalid UTF-8 is replaced by
+/// U+FFFD.
 ///
 /// # Errors
-/// Those of the output.
+/// Returns any error from `out`.
 pub fn write(history: &History, mut out: impl Write) -> io::Result<()> {
     let mut events: Vec<(u64, bool, usize)> = Vec::with_capacity(history.operations.len() * 2);
     for (number, operation) in history.operations.iter().enumerate() {
@@ -19,7 +19,7 @@ pub fn write(history: &History, mut out: impl Write) -> io::Result<()> {
         if operation.outcome != Outcome::Unknown {
             events.push((operation.ret, true, number));
         } else if operation.place.is_some() {
-            // Its place is known though its outcome is not: that needs a line, at the end.
+            // The outcome is unknown but the log position is known. A final `info` line records it.
             events.push((u64::MAX, true, number));
         }
     }
@@ -107,7 +107,7 @@ fn line(
             write!(out, r#", "slot": {}"#, place.slot())?;
             match place.index() {
                 Some(index) => write!(out, r#", "index": {index}"#)?,
-                // Only of a read is the end of the slot understood.
+                // A missing index means "after the whole slot" only for reads.
                 None if operation.asked != Asked::Read => write!(out, r#", "index": 65535"#)?,
                 None => {}
             }
@@ -130,7 +130,7 @@ mod tests {
     use crate::history::input::{Format, Model, read};
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn written_history_reads_back_unchanged() {
         for (values, appends, unknown) in [(None, 20, 0), (Some(3), 0, 7)] {
             let history = generate(Shape {
                 keys: 3,
@@ -143,7 +143,7 @@ mod tests {
                 ..Shape::new(300, 5)
             });
             let mut text = Vec::new();
-            write(&history, &mut text).expect("memory takes everything");
+            write(&history, &mut text).expect("writing to a Vec cannot fail");
             let back = read(&text[..], Format::Auto, Model::KeyValue).expect("a history");
             let shown = |history: &History| -> Vec<String> {
                 let json = crate::checker::answer::json::operation;

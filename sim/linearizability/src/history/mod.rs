@@ -1,4 +1,5 @@
-//! What clients did and saw.
+//! Recorded histories, their file formats, and the sequential specifications of the built-in
+//! models.
 
 pub mod input;
 pub mod jsonl;

@@ -1,4 +1,4 @@
-//! Registers that transactions read and write, several at once.
+//! The sequential specification of registers under multi-key read/write transactions.
 
 use std::collections::BTreeMap;
 
@@ -6,17 +6,17 @@ use crate::history::recorded::{Asked, Outcome, Recorded};
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// A part of a transaction.
+/// One read or write within a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Access {
-    /// The register of this key had this value.
+    /// A read of a key (first field) that returned a value (second field).
     Read(Val, Val),
-    /// The register of this key was set to this value.
+    /// A write to a key (first field) of a value (second field).
     Write(Val, Val),
 }
 
 impl Access {
-    /// The register.
+    /// Returns the key that is accessed.
     #[must_use]
     pub fn key(self) -> Val {
         match self {
@@ -25,7 +25,8 @@ impl Access {
     }
 }
 
-/// What a transaction says and does, one part after another.
+/// Returns the accesses of a transaction in order, or `None` if the operation neither observes nor
+/// changes any register.
 #[must_use]
 pub fn accesses(operation: &Recorded, values: &Values) -> Option<Vec<Access>> {
     let transaction = match (operation.asked, operation.outcome) {
@@ -36,7 +37,7 @@ pub fn accesses(operation: &Recorded, values: &Values) -> Option<Vec<Access>> {
     let access = |part: &Val| match *values.members(*part)? {
         [name, key, value] if values.bytes(name) == b"read" => Some(Access::Read(key, value)),
         [_, key, value] => Some(Access::Write(key, value)),
-        // A read that says nothing.
+        // A read with an unknown result.
         _ => None,
     };
     let accesses: Vec<Access> = values
@@ -49,19 +50,19 @@ pub fn accesses(operation: &Recorded, values: &Values) -> Option<Vec<Access>> {
     (accesses.iter().any(writes) || known && !accesses.is_empty()).then_some(accesses)
 }
 
-/// What a node of a tree of registers takes, in bytes, with its part of the nodes above.
+/// The estimated size of a `BTreeMap` leaf in bytes, including its share of the inner nodes.
 const NODE: usize = 144;
 
-/// The registers.
+/// The sequential specification of a set of registers that transactions access atomically.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MultiRegister {
-    /// The value of each at the start.
+    /// The initial value of every register.
     pub initial: Val,
 }
 
 impl Spec for MultiRegister {
     type Operation = Vec<Access>;
-    /// The registers that have been written, by key.
+    /// The registers that differ from the initial value, by key.
     type State = BTreeMap<Val, Val>;
 
     fn initial(&self) -> BTreeMap<Val, Val> {
@@ -100,7 +101,8 @@ impl Spec for MultiRegister {
     }
 
     fn heap(&self, state: &BTreeMap<Val, Val>) -> usize {
-        // A node of a tree has room for 11 registers, and all but the root are at least half full.
+        // A B-tree node holds up to 11 entries, and every node except the root is at least half
+        // full.
         state.len().div_ceil(5) * NODE
     }
 }

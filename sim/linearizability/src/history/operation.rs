@@ -1,47 +1,47 @@
-//! Operations of a key-value store as a client sees them, and what came back.
+//! Client requests to a key-value store, and their replies.
 
 use std::sync::Arc;
 
-/// A key or a value: bytes, mostly text.
+/// A key or a value: an immutable byte string, usually UTF-8.
 pub type Text = Arc<[u8]>;
 
-/// What the workload fills its values up with, to the size that was asked for.
+/// The byte with which a workload pads values to the configured size.
 pub const FILLER: u8 = b'x';
 
-/// What a client asks for. Every call concerns one key.
+/// A client request on a single key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Call {
     /// The key.
     pub key: Text,
-    /// What to do with it.
+    /// The operation on the key.
     pub action: Action,
 }
 
-/// What is done to a key.
+/// An operation on one key.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Action {
     /// Read the value.
     Get,
     /// Set the value.
     Put(Text),
-    /// Append to the value; an absent one counts as empty.
+    /// Append to the value. An absent value counts as empty.
     Append(Text),
-    /// Set the value to `new` if it is `expected` (none: absent).
+    /// Set the value to `new` if it equals `expected`.
     Cas {
-        /// The value that must be there.
+        /// The required current value. `None` requires the key to be absent.
         expected: Option<Text>,
         /// The value to set.
         new: Text,
     },
-    /// Make the key absent.
+    /// Remove the key.
     Delete,
 }
 
 impl Action {
-    /// What each kind is called, in the order of [`Action::kind`].
+    /// The names of the variants, indexed by [`Action::kind`].
     pub const KINDS: [&str; 5] = ["get", "put", "append", "cas", "delete"];
 
-    /// Which kind it is: an index into [`Action::KINDS`].
+    /// Returns the index of this variant in [`Action::KINDS`].
     #[must_use]
     pub const fn kind(&self) -> usize {
         match self {
@@ -54,13 +54,13 @@ impl Action {
     }
 }
 
-/// What an operation that took effect returned.
+/// The reply to a request that was executed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Return {
-    /// A get's value; none: absent.
+    /// The result of a get, or `None` if the key is absent.
     Value(Option<Text>),
-    /// A put, append or delete was done, or a compare-and-set succeeded.
+    /// A put, append, delete or compare-and-set succeeded.
     Done,
-    /// A compare-and-set found another value: this one (none: absent).
+    /// A compare-and-set failed. Holds the value that it found, or `None` if the key is absent.
     Mismatch(Option<Text>),
 }

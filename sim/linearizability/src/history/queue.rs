@@ -1,24 +1,24 @@
-//! A queue, first in first out.
+//! The sequential specification of a FIFO queue.
 
 use crate::history::recorded::{Asked, Outcome, Recorded};
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Val};
 
-/// An operation on a queue, and what came back.
+/// A queue operation together with its result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum QueueOperation {
-    /// A value was put at the end.
+    /// An enqueue of this value.
     Enqueue(Val),
-    /// This value was at the front, and was taken.
+    /// A dequeue that returned this value.
     Dequeue(Val),
-    /// The queue was empty.
+    /// A dequeue that found the queue empty.
     Empty,
-    /// What was at the front was taken, whatever it was, if there was anything.
+    /// A dequeue with an unknown result. Removes the first value, if there is one.
     Take,
 }
 
 impl QueueOperation {
-    /// What an operation says and does; none if that is nothing.
+    /// Converts a recorded operation. Returns `None` if it neither observes nor changes the queue.
     #[must_use]
     pub fn of(operation: &Recorded) -> Option<Self> {
         Some(match (operation.asked, operation.outcome) {
@@ -31,13 +31,13 @@ impl QueueOperation {
     }
 }
 
-/// The queue, which is empty at the start.
+/// The sequential specification of a FIFO queue that starts empty.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Queue;
 
 impl Spec for Queue {
     type Operation = QueueOperation;
-    /// The values, the front first.
+    /// The queued values, oldest first.
     type State = Vec<Val>;
 
     fn initial(&self) -> Vec<Val> {

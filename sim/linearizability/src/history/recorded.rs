@@ -1,51 +1,49 @@
-//! A recorded history: operations with their intervals and what came back, compact enough for
-//! millions of them.
+//! A recorded history of a built-in model, stored compactly enough for millions of operations.
 //!
-//! Intervals are closed: two operations of which one ends at the time at which the other begins
-//! overlap. What an operation says about the state, if anything, is its [`What`]; all checking
-//! starts from there.
+//! Intervals are closed: an operation that returns at time t overlaps one that is called at t. The
+//! register checkers first reduce each operation and its outcome to a [`What`].
 
 use std::num::NonZeroU64;
 
 use crate::history::values::{ABSENT, Val, Values};
 
-/// The time of a return that never came.
+/// The return time of an operation that never returned.
 pub const NEVER: u64 = u64::MAX;
 
-/// What was asked.
+/// The function and arguments of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Asked {
     /// Read the value.
     Read,
     /// Set the value.
     Write(Val),
-    /// Append to the value; the absent one counts as empty.
+    /// Append to the value. An absent value counts as empty.
     Append(Val),
     /// Set the value to `new` if it is `expected`.
     Cas {
-        /// What must be there.
+        /// The required current value.
         expected: Val,
-        /// What is set.
+        /// The value to set.
         new: Val,
     },
     /// Make the value absent.
     Delete,
-    /// Put a value at the end of a queue.
+    /// Add a value to the back of a queue.
     Enqueue(Val),
-    /// Take what is at the front of a queue.
+    /// Remove and return the value at the front of a queue.
     Dequeue,
-    /// Put a value into a set, or add an integer to a counter.
+    /// Add a value to a set, or an integer to a counter.
     Add(Val),
-    /// Take a value out of a set.
+    /// Remove a value from a set.
     Remove(Val),
-    /// Whether a value is in a set.
+    /// Test whether a set contains a value.
     Contains(Val),
     /// A list of reads and writes of registers: `["read", key]` and `["write", key, value]`.
     Txn(Val),
 }
 
 impl Asked {
-    /// Its kind, in the word that a history has for it.
+    /// Returns the function name, as in the `f` field of a history file.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -64,32 +62,32 @@ impl Asked {
     }
 }
 
-/// What came back.
+/// The result of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Outcome {
-    /// It took effect, with this answer; absent where there is none. A read of a set answers with
-    /// a list, a transaction with itself and what it read: `["read", key, value]`.
+    /// The operation took effect and returned this value, or [`ABSENT`] if it returns nothing. A
+    /// set read returns a list. A transaction returns itself, with reads as `["read", key, value]`.
     Ok(Val),
-    /// It had no effect, and nothing is known about the state.
+    /// The operation had no effect and reveals nothing about the state.
     Fail,
-    /// It had no effect, and this value was there.
+    /// The operation had no effect and observed this value.
     Saw(Val),
-    /// A compare-and-set found another value than it expected.
+    /// A compare-and-set failed because the value differed from the expected one.
     Mismatch,
-    /// Nothing is known: it may take effect at any later time, or never.
+    /// The operation is indeterminate: it may take effect at any time after its call, or never.
     Unknown,
 }
 
-/// The place in the log that ordered an operation.
+/// The position of an operation in the replicated log: a slot, and an index in that slot's batch.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Place(NonZeroU64);
 
 impl Place {
-    /// Slots from here on cannot be told.
+    /// The exclusive upper bound on slots. [`Place::new`] clamps larger slots.
     pub const SLOT_END: u64 = 1 << 48;
     const AFTER: u64 = 0xffff;
 
-    /// The place of a command in its slot's batch. An index of 65535 stands behind the whole slot.
+    /// Returns the position of command `index` in `slot`. Index 65535 means after the whole slot.
     #[must_use]
     pub const fn new(slot: u64, index: u16) -> Self {
         let slot = if slot < Self::SLOT_END {
@@ -100,19 +98,19 @@ impl Place {
         Self(NonZeroU64::MIN.saturating_add(slot << 16 | index as u64))
     }
 
-    /// Behind everything in this slot: where a read stands that saw the log up to it.
+    /// Returns the position after every command in `slot`, for a read that saw the log up to there.
     #[must_use]
     pub const fn after(slot: u64) -> Self {
         Self::new(slot, 0xffff)
     }
 
-    /// The slot.
+    /// Returns the slot.
     #[must_use]
     pub const fn slot(self) -> u64 {
         (self.0.get() - 1) >> 16
     }
 
-    /// The index in the slot's batch; none behind the slot.
+    /// Returns the index in the slot's batch, or `None` for the position after the whole slot.
     #[must_use]
     pub fn index(self) -> Option<u16> {
         let index = (self.0.get() - 1) & Self::AFTER;
@@ -124,22 +122,22 @@ impl Place {
     }
 }
 
-/// What an operation says about the state at the moment at which it took effect, and does to it.
+/// The observation and the effect of a register operation at its linearization point.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum What {
-    /// The state was this.
+    /// The register held this value.
     Read(Val),
-    /// The state was not this.
+    /// The register did not hold this value.
     Differs(Val),
-    /// The state became this.
+    /// The register was set to this value.
     Write(Val),
-    /// This was appended to the state.
+    /// This value was appended to the register.
     Append(Val),
-    /// The state was `expected` and became `new`.
+    /// The register held `expected` and was set to `new`.
     Cas {
-        /// What was there.
+        /// The value before the operation.
         expected: Val,
-        /// What is there now.
+        /// The value after the operation.
         new: Val,
     },
 }
@@ -147,27 +145,27 @@ pub enum What {
 /// One operation of a recorded history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Recorded {
-    /// When it was called.
+    /// The call time.
     pub call: u64,
-    /// When it returned; [`NEVER`] if its outcome is unknown.
+    /// The return time, or [`NEVER`] if the outcome is unknown.
     pub ret: u64,
-    /// The log's place, where it is known.
+    /// The log position, if it is known.
     pub place: Option<Place>,
-    /// What was asked.
+    /// The function and its arguments.
     pub asked: Asked,
-    /// What came back.
+    /// The result.
     pub outcome: Outcome,
-    /// Who asked: an index into [`History::processes`].
+    /// The calling process, as an index into [`History::processes`].
     pub process: u32,
-    /// Of which key: an index into [`History::keys`].
+    /// The key, as an index into [`History::keys`].
     pub key: u32,
-    /// The lines of the call and of the return in the input; zero for none.
+    /// The line numbers of the call and the return in the input file. Zero means no line.
     pub lines: [u32; 2],
 }
 
 impl Recorded {
-    /// What it says of a register and does to it; none if that is nothing: a failure without a
-    /// reason, a read without an answer, or an operation on something else.
+    /// Returns the operation's observation of, and effect on, a register. Returns `None` for a
+    /// failure that reveals nothing, a read without a result, or an operation of another model.
     #[must_use]
     pub fn what(&self) -> Option<What> {
         let definite = match self.outcome {
@@ -186,8 +184,8 @@ impl Recorded {
             (Asked::Write(value), _) => What::Write(value),
             (Asked::Delete, _) => What::Write(ABSENT),
             (Asked::Append(value), _) => What::Append(value),
-            // It changes nothing: a read if it is known to have succeeded, and nothing at all
-            // otherwise.
+            // A cas with `expected == new` changes nothing. It is a read if it is known to have
+            // succeeded, and can be ignored otherwise.
             (Asked::Cas { expected, new }, _) if expected == new && definite => {
                 What::Read(expected)
             }
@@ -206,20 +204,21 @@ impl Recorded {
     }
 }
 
-/// A recorded history.
+/// A recorded history of one of the built-in models.
 #[derive(Clone, Debug, Default)]
 pub struct History {
     /// The operations, in the order of their calls in the input.
     pub operations: Vec<Recorded>,
-    /// The values and keys that they name.
+    /// The interned values and keys that the operations refer to.
     pub values: Values,
-    /// What each key is called; a history of one register has one key, whose name is absent.
+    /// The name of each key. A history of a single register has one key, named [`ABSENT`].
     pub keys: Vec<Val>,
-    /// What each process is called.
+    /// The number by which the input identifies each process.
     pub processes: Vec<i64>,
-    /// The value of every key at the start.
+    /// The initial value of every key.
     pub initial: Val,
-    /// Whether a process calls at the very time at which it returned.
+    /// Whether some process calls an operation at the same timestamp at which its previous one
+    /// returned. If so, the checkers enforce program order in addition to real-time order.
     pub touching: bool,
 }
 
@@ -275,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_says_only_what_it_carries() {
+    fn failed_operation_observes_only_the_value_it_reports() {
         let cas = Asked::Cas {
             expected: Val(1),
             new: Val(2),
@@ -288,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_swap_for_itself_is_a_read() {
+    fn cas_to_the_same_value_is_a_read() {
         let cas = Asked::Cas {
             expected: Val(1),
             new: Val(1),
@@ -298,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_ordered_by_slot_then_index() {
+    fn log_positions_are_ordered_by_slot_then_index() {
         assert!(Place::new(1, 3) < Place::after(1) && Place::after(1) < Place::new(2, 0));
         assert_eq!(
             (

@@ -1,28 +1,28 @@
-//! A set.
+//! The sequential specification of a set.
 
 use crate::history::recorded::{Asked, Outcome, Recorded};
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Form, Val, Values};
 
-/// An operation on a set, and what came back.
+/// A set operation together with its result.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SetOperation {
-    /// These values were in it and no others; ascending.
+    /// A read of the whole set that returned these values, in ascending order.
     Read(Box<[Val]>),
-    /// This value was in it, or was not.
+    /// An observation of whether the set contains this value.
     Has(Val, bool),
-    /// A value was put in, whether it was in or not.
+    /// An add that does not report whether the value was present.
     Add(Val),
-    /// A value was taken out, whether it was in or not.
+    /// A remove that does not report whether the value was present.
     Remove(Val),
-    /// A value was put in that was not in it.
+    /// An add of a value that was absent.
     Insert(Val),
-    /// A value was taken out that was in it.
+    /// A remove of a value that was present.
     Take(Val),
 }
 
 impl SetOperation {
-    /// What an operation says and does; none if that is nothing.
+    /// Converts a recorded operation. Returns `None` if it neither observes nor changes the set.
     #[must_use]
     pub fn of(operation: &Recorded, values: &Values) -> Option<Self> {
         let answer = match operation.outcome {
@@ -53,7 +53,7 @@ impl SetOperation {
         })
     }
 
-    /// The only value that it concerns; none of a read of the whole.
+    /// Returns the value that the operation concerns, or `None` for a read of the whole set.
     #[must_use]
     pub fn value(&self) -> Option<Val> {
         match *self {
@@ -67,13 +67,13 @@ impl SetOperation {
     }
 }
 
-/// The set, which is empty at the start.
+/// The sequential specification of a set that starts empty.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Set;
 
 impl Spec for Set {
     type Operation = SetOperation;
-    /// The values in it, ascending.
+    /// The members, in ascending order.
     type State = Vec<Val>;
 
     fn initial(&self) -> Vec<Val> {

@@ -1,45 +1,48 @@
-//! What is correct, apart from how histories are searched: sequential specifications.
+//! Sequential specifications, which define correct behaviour independently of any search.
 //!
-//! A specification says what one operation does when it has the state for itself. The searches of
-//! `check::linearizability` take any [`Spec`]; the objects that have one are in files of their own.
+//! A [`Spec`] describes one operation that runs in isolation. To check a data type of your own,
+//! implement the simpler [`crate::Model`] instead.
 
 use std::hash::Hash;
 
-/// What a specification promises about an operation, so that a search can leave work out.
-/// [`Effect::Partial`] promises nothing and is always right.
+/// A guarantee about an operation that lets a search skip equivalent orders.
+///
+/// [`Effect::Partial`] guarantees nothing and is always safe. A false guarantee can cause a wrong
+/// verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {
-    /// Never changes the state.
+    /// The operation never changes the state. Example: a read.
     Read,
-    /// Possible in every state, and the state that it leaves does not depend on the one that it
-    /// found.
+    /// The operation is legal in every state, and the resulting state does not depend on the
+    /// previous one. Example: a write to a register.
     Blind,
-    /// Possible in every state.
+    /// The operation is legal in every state. Example: an append.
     Total,
-    /// Possible in some states.
+    /// The operation may change the state and may be illegal in some states. Example: a successful
+    /// compare-and-set.
     Partial,
 }
 
 /// A sequential specification.
 pub trait Spec {
-    /// A call together with what is known of its outcome.
+    /// An invocation together with its result, if that is known.
     type Operation: PartialEq;
     /// A state of the object.
     type State: Clone + Eq + Hash;
 
-    /// The state at the start.
+    /// Returns the initial state.
     fn initial(&self) -> Self::State;
 
-    /// The state after this operation, or none if it cannot have this outcome in this state. Of an
-    /// operation whose outcome is unknown: the state after it took effect.
+    /// Returns the state after `operation`, or `None` if its result is impossible in `state`. For
+    /// an operation with an unknown outcome, returns the state assuming that it took effect.
     fn step(&self, state: &Self::State, operation: &Self::Operation) -> Option<Self::State>;
 
-    /// What can be promised about an operation.
+    /// Returns the strongest guarantee that holds for the operation.
     fn effect(&self, _operation: &Self::Operation) -> Effect {
         Effect::Partial
     }
 
-    /// What a state takes beside itself, in bytes.
+    /// Returns the heap memory that the state owns, in bytes.
     fn heap(&self, _state: &Self::State) -> usize {
         0
     }

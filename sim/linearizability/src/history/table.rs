@@ -1,25 +1,25 @@
-//! A hash table of small numbers: the entries live elsewhere, and the table finds the number of an
-//! equal one.
+//! A hash table of `u32` indices into entries that the caller stores.
 //!
-//! Open addressing with linear probing and a hash that is the same on every machine and in every
-//! run. Nothing is ever removed; `clear` keeps the room.
+//! It uses open addressing with linear probing. Hashes are the same on every machine and in every
+//! run. Single entries cannot be removed.
 
-/// Numbers by the hash of what they stand for.
+/// Maps the hash of an entry to its index in the caller's storage.
 #[derive(Clone, Debug, Default)]
 pub struct Table {
-    /// Hash and number plus one; a number of zero is an empty place.
+    /// The buckets: a 32-bit hash and the index plus one. Zero marks an empty bucket.
     places: Vec<(u32, u32)>,
     len: usize,
 }
 
 impl Table {
-    /// How many numbers are in it.
+    /// Returns the number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// What it takes, in bytes; of one that will soon be full, what it takes while it grows.
+    /// Returns the memory use in bytes. If the table is about to grow, returns the peak use while
+    /// the old and new buckets both exist.
     #[must_use]
     pub fn bytes(&self) -> usize {
         let soon = (self.len + self.len / 16) * 8 >= self.places.len() * 5;
@@ -27,13 +27,13 @@ impl Table {
         tables * self.places.len() * size_of::<(u32, u32)>()
     }
 
-    /// Whether it is empty.
+    /// Returns whether the table has no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Forgets everything and keeps the room, unless that is far more than was used.
+    /// Removes all entries. Keeps the allocation unless less than 1/16 of it was in use.
     pub fn clear(&mut self) {
         if self.places.len() > 64 && self.len < self.places.len() / 16 {
             self.places = Vec::new();
@@ -43,7 +43,7 @@ impl Table {
         self.len = 0;
     }
 
-    /// The number with this hash for which `same` holds.
+    /// Returns the index with this hash for which `same` returns true.
     pub fn find(&self, hash: u64, mut same: impl FnMut(u32) -> bool) -> Option<u32> {
         if self.places.is_empty() {
             return None;
@@ -63,7 +63,7 @@ impl Table {
         }
     }
 
-    /// Adds a number that is known to be absent; it is below `u32::MAX`.
+    /// Inserts an index, which must be absent from the table and below `u32::MAX`.
     pub fn insert(&mut self, hash: u64, number: u32) {
         if self.len * 8 >= self.places.len() * 5 {
             self.grow();
@@ -93,7 +93,7 @@ impl Table {
 }
 
 fn fold(hash: u64) -> u32 {
-    u32::try_from((hash ^ (hash >> 32)) & 0xffff_ffff).expect("32 bits are left")
+    u32::try_from((hash ^ (hash >> 32)) & 0xffff_ffff).expect("the value is masked to 32 bits")
 }
 
 /// Mixes a word into a hash.
@@ -103,7 +103,7 @@ pub const fn mix(hash: u64, word: u64) -> u64 {
     x ^ (x >> 29)
 }
 
-/// A [`std::hash::Hasher`] that gives the same everywhere, for states of a user's specification.
+/// A deterministic [`std::hash::Hasher`] for the states of a specification.
 #[derive(Default)]
 pub struct Fixed(u64);
 
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_what_was_put_in_and_nothing_else() {
+    fn finds_exactly_the_inserted_indices() {
         let mut table = Table::default();
         let hash = |n: u32| mix(0, u64::from(n % 50));
         assert_eq!(table.find(hash(1), |_| true), None);

@@ -1,36 +1,36 @@
-//! The values of a history, each kept once and known by a number.
+//! Interns the values of a history, so that each distinct value has one integer id.
 //!
-//! A value is a string of bytes, or something else that is only ever compared (a number, a truth
-//! value, a list), kept as its canonical text. `7` and `"7"` are different values.
+//! A value is either a byte string or the canonical text of an opaque value, such as a number, a
+//! boolean or a list. `7` and `"7"` are different values.
 
 use std::collections::BTreeMap;
 
 use crate::history::table::Table;
 
-/// The number of a value; zero is the absent one.
+/// The id of an interned value. Zero is [`ABSENT`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Val(pub u32);
 
-/// No value: what a read of a key returns that was never written, or deleted.
+/// The nil value, which a read returns for a key that was never written or was deleted.
 pub const ABSENT: Val = Val(0);
 
-/// What the bytes of a value are.
+/// How the bytes of a value are interpreted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Form {
-    /// A string: can be appended to.
+    /// A string, which supports appends.
     Text,
-    /// The canonical text of something else: can only be compared.
+    /// The canonical text of any other value, which supports only comparison.
     Other,
 }
 
-/// Values by number and numbers by value.
+/// An interner that maps values to ids and back.
 #[derive(Clone, Debug, Default)]
 pub struct Values {
     bytes: Vec<u8>,
     ends: Vec<usize>,
     forms: Vec<Form>,
     table: Table,
-    /// What is in the lists that somebody looks into.
+    /// The members of each list that was created by [`Values::list`].
     lists: BTreeMap<Val, Box<[Val]>>,
     /// The names of processes, by process index. They are kept here because users can build a
     /// `History` with a struct literal, so it cannot gain a field.
@@ -38,15 +38,13 @@ pub struct Values {
 }
 
 impl Values {
-    /// The number of this value, which is kept if it is new. There may be no more than `u32::MAX -
-    /// 2` different ones.
+    /// Returns the id of a value, interning it if it is new. Supports up to `u32::MAX - 2` values.
     pub fn intern(&mut self, form: Form, bytes: &[u8]) -> Val {
         let hash = xxhash_rust::xxh3::xxh3_64(bytes);
         if let Some(found) = self.table.find(hash, |at| self.at(at) == (form, bytes)) {
             return Val(found + 1);
         }
-        let number = u32::try_from(self.ends.len())
-            .expect("fewer values than lines, and lines are counted in 32 bits");
+        let number = u32::try_from(self.ends.len()).expect("a history has fewer than 2^32 values");
         self.bytes.extend_from_slice(bytes);
         self.ends.push(self.bytes.len());
         self.forms.push(form);
@@ -54,13 +52,13 @@ impl Values {
         Val(number + 1)
     }
 
-    /// The number of a string.
+    /// Interns a string and returns its id.
     pub fn text(&mut self, bytes: &[u8]) -> Val {
         self.intern(Form::Text, bytes)
     }
 
-    /// A value that no state ever holds: what an operation says that it saw, and cannot have seen.
-    /// No client writes such an object.
+    /// Returns a sentinel that no client writes, so no state ever holds it. An operation with an
+    /// impossible reply is recorded as having observed this value.
     pub fn impossible(&mut self) -> Val {
         self.intern(Form::Other, br#"{"impossible":true}"#)
     }
@@ -71,19 +69,19 @@ impl Values {
         (self.forms[at], &self.bytes[start..self.ends[at]])
     }
 
-    /// What a number stands for; none for the absent value.
+    /// Returns the form and bytes of a value, or `None` for [`ABSENT`].
     #[must_use]
     pub fn get(&self, value: Val) -> Option<(Form, &[u8])> {
         (value != ABSENT).then(|| self.at(value.0 - 1))
     }
 
-    /// The bytes of a value; those of the absent one are empty.
+    /// Returns the bytes of a value. [`ABSENT`] gives an empty slice.
     #[must_use]
     pub fn bytes(&self, value: Val) -> &[u8] {
         self.get(value).map_or(&[], |(_, bytes)| bytes)
     }
 
-    /// The number of the list of these values, into which one can look.
+    /// Interns a list and keeps its members for [`Values::members`].
     pub fn list(&mut self, members: &[Val]) -> Val {
         let mut text = String::from("[");
         for (at, member) in members.iter().enumerate() {
@@ -101,7 +99,7 @@ impl Values {
         list
     }
 
-    /// What is in a list that was made by [`Values::list`].
+    /// Returns the members of a list that was created by [`Values::list`].
     #[must_use]
     pub fn members(&self, list: Val) -> Option<&[Val]> {
         self.lists.get(&list).map(|members| &**members)
@@ -117,19 +115,19 @@ impl Values {
         self.process_names.get(&process).map(|name| &**name)
     }
 
-    /// How many there are, the absent one counted.
+    /// Returns the number of values, including [`ABSENT`].
     #[must_use]
     pub fn len(&self) -> usize {
         self.ends.len() + 1
     }
 
-    /// Never: the absent value is always there.
+    /// Returns false, because [`ABSENT`] is always present.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         false
     }
 
-    /// The value as JSON: `null`, a string, or the canonical text.
+    /// Returns the value as JSON: `null`, a string, or the parsed canonical text.
     #[must_use]
     pub fn json(&self, value: Val) -> serde_json::Value {
         match self.get(value) {
@@ -143,7 +141,8 @@ impl Values {
         }
     }
 
-    /// Gives up the means to add more, and the memory for it.
+    /// Frees the lookup table and spare capacity. Do not intern values afterwards: existing values
+    /// would get a second id.
     pub fn seal(&mut self) {
         self.table = Table::default();
         self.bytes.shrink_to_fit();
@@ -157,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_values_have_one_number() {
+    fn equal_values_share_an_id() {
         let mut values = Values::default();
         let seven = values.intern(Form::Other, b"7");
         let text = values.text(b"7");
@@ -173,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn one_can_look_into_a_list() {
+    fn list_keeps_its_members() {
         let mut values = Values::default();
         let (seven, text) = (values.intern(Form::Other, b"7"), values.text(b"7"));
         let inner = values.list(&[seven, ABSENT]);

@@ -1,4 +1,4 @@
-//! Explanations as JSON.
+//! Renders operations and counterexamples as JSON.
 
 use serde_json::{Map, Value, json};
 
@@ -7,8 +7,11 @@ use crate::checker::contradiction::Contradiction;
 use crate::history::recorded::{Asked, History, Outcome};
 use crate::history::values::ABSENT;
 
-/// One operation: `process`, `f`, `key` if there are keys, `value`, `type`, `answer` of what a set
-/// says of a value, `call`, `return` (null if unknown), `lines`.
+/// Returns the operation with index `number` as a JSON object.
+///
+/// The fields are `process`, `f`, `value`, `type`, `call` and `return` (null if unknown), and where
+/// they apply, `key`, `answer` (the boolean result of a set operation), `saw`, `mismatch` and
+/// `lines`.
 #[must_use]
 pub fn operation(history: &History, number: u32) -> Value {
     let operation = &history.operations[number as usize];
@@ -91,8 +94,8 @@ fn operations(history: &History, numbers: &[u32]) -> Value {
         .collect()
 }
 
-/// Adds to an answer: `key`, `operation`, `linearized`, `open`, `prefix` (counts of calls and
-/// returns) and `contradiction`.
+/// Adds a counterexample to `answer`, as the fields `key`, `operation`, `linearized`, `open`,
+/// `prefix` (the numbers of calls and returns) and `contradiction`.
 pub fn explain(answer: &mut Map<String, Value>, history: &History, why: &Explanation) {
     let key = history.keys[why.key as usize];
     if key != ABSENT {

@@ -1,8 +1,8 @@
-//! Why a history is not linearizable, so that a person can see it: the shortest prefix that is not,
-//! the operation in it that has no place, how far an order goes, and the operations that contradict
-//! each other.
+//! Builds a counterexample for a non-linearizable history: the shortest failing prefix, the
+//! operation that cannot be linearized, the longest partial order, and the conflicting operations.
 //!
-//! How every operation ended is known in every prefix: one that failed later had no effect in it.
+//! A prefix uses the final outcome of each operation. An operation that fails after the end of the
+//! prefix has no effect within it either.
 
 pub mod json;
 pub mod text;
@@ -23,26 +23,26 @@ use crate::history::recorded::History;
 /// Why a key of a history is not linearizable. Operations are indices into [`History::operations`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Explanation {
-    /// The key.
+    /// The key, as an index into [`History::keys`].
     pub key: u32,
-    /// The operation that cannot be placed: a prefix that is not linearizable ends with its return.
+    /// The operation that cannot be linearized. Its return ends a non-linearizable prefix.
     pub operation: u32,
-    /// Whether it is the shortest such prefix; it is, unless the budget did not suffice to look.
+    /// Whether that prefix is the shortest one. False only if the budget ran out.
     pub shortest: bool,
-    /// The operations of the key that were called in that prefix, in the order of their calls.
+    /// The operations on the key that were called within the prefix, in call order.
     pub prefix: Vec<u32>,
-    /// Those of them that were open when the operation returned.
+    /// The operations of `prefix` that were pending when `operation` returned.
     pub open: Vec<u32>,
-    /// The longest order found for what came before that return.
+    /// The longest partial linearization found for the events before that return.
     pub linearized: Vec<u32>,
-    /// Operations that cannot all have happened, where zones tell; or the first that found what
-    /// nobody made.
+    /// The conflicting operations that zones found, or the first read of a value never written.
     pub contradiction: Option<Contradiction>,
-    /// Whether a search found no order, which knows nothing of zones and of unique values.
+    /// Whether a general search confirmed the violation, independently of the fast paths.
     pub searched: bool,
 }
 
-/// Explains why a history is not linearizable on this key. None as of [`explain`].
+/// Explains the violation on `key`. Returns `None` if the key is linearizable or the budget runs
+/// out.
 #[must_use]
 pub fn explain_on(history: &History, key: u32, budget: Budget) -> Option<Explanation> {
     let by_key = ByKey::new(history);
@@ -50,15 +50,14 @@ pub fn explain_on(history: &History, key: u32, budget: Budget) -> Option<Explana
     explain_key(&partition, key, budget)
 }
 
-/// Explains why a history is not linearizable on this key, or on another where it shows earlier.
-/// None if the budget does not suffice to say more than that, or if the key is linearizable.
+/// Explains the violation on `key`, or an earlier violation on another key. Returns `None` if `key`
+/// is linearizable or the budget runs out.
 #[must_use]
 pub fn explain(history: &History, key: u32, budget: Budget) -> Option<Explanation> {
     let by_key = ByKey::new(history);
     let mut renumber = Renumber::default();
     let mut found = explain_key(&by_key.partition(history, key, &mut renumber), key, budget)?;
-    // Where it shows first is worth knowing, but not worth as much again for each of the other
-    // keys.
+    // An earlier violation is optional, so the other keys share one budget.
     let budget = Budget {
         steps: budget.steps / history.keys.len() as u64,
         ..budget
@@ -90,7 +89,7 @@ fn explain_key(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<Ex
     if refuted(partition).is_some()
         && let Some(part) = written_once(partition)
     {
-        // Fewer operations say it as well.
+        // The restriction shows the same violation with fewer operations.
         return explain_part(&part.partition, key, budget);
     }
     explain_part(partition, key, budget)
@@ -112,17 +111,17 @@ fn explain_part(partition: &Partition<'_>, key: u32, budget: Budget) -> Option<E
     Some(stuck.explanation(partition, key, contradiction))
 }
 
-/// Where a history is stuck, in the numbers of its partition.
+/// The point at which a partition stops being linearizable. Operations are partition indices.
 pub(super) struct Stuck {
     /// The operation that cannot be placed.
     pub operation: u32,
-    /// The place of its return.
+    /// The position of the operation's return.
     pub place: u32,
-    /// The longest order found of what came before.
+    /// The longest partial linearization found for the earlier events.
     pub order: Vec<u32>,
-    /// Whether no shorter prefix is without an order.
+    /// Whether every shorter prefix is linearizable.
     pub shortest: bool,
-    /// Whether a search found it.
+    /// Whether a general search confirmed the violation.
     pub searched: bool,
 }
 
@@ -152,10 +151,10 @@ impl Stuck {
     }
 }
 
-/// Searches for where a history is stuck; none if it is linearizable.
+/// Searches for the first violation. Returns `None` if the partition is linearizable.
 ///
 /// # Errors
-/// What was used up.
+/// Returns the limit that was exceeded.
 pub(super) fn stuck<K: Machine>(
     machine: &mut K,
     partition: &Partition<'_>,
@@ -166,8 +165,8 @@ pub(super) fn stuck<K: Machine>(
         Ending::Stuck {
             operation, place, ..
         } => {
-            // Once more up to there, to remember the orders: what is known of the future is the
-            // same.
+            // Search the prefix again, this time recording orders. The machine's look-ahead still
+            // covers the whole partition, so the search stops at the same event.
             let events = &events[..=place as usize];
             let order = match search(machine, steps, events, Remember::Order, budget) {
                 Ending::Stuck { order, .. } => order,
@@ -199,8 +198,8 @@ pub(super) fn stuck<K: Machine>(
     }
 }
 
-/// How many events the shortest prefix has that something contradicts, but for the last; the whole
-/// is contradicted.
+/// Returns the position of the last event of the shortest prefix for which `contradicts` holds, by
+/// bisection. `contradicts` takes a prefix length and must hold for `events`.
 pub(super) fn shortest(events: usize, contradicts: impl Fn(usize) -> bool) -> usize {
     let (mut good, mut bad) = (0, events);
     while bad - good > 1 {
@@ -214,7 +213,7 @@ pub(super) fn shortest(events: usize, contradicts: impl Fn(usize) -> bool) -> us
     good
 }
 
-/// The shortest prefix in which zones see a contradiction, by halving, where the search was too
+/// Finds the shortest prefix that zones refute, by bisection. Used when the search is too
 /// expensive.
 fn by_zones(partition: &Partition<'_>) -> Option<Stuck> {
     let contradicts =
@@ -241,7 +240,7 @@ fn by_zones(partition: &Partition<'_>) -> Option<Stuck> {
     })
 }
 
-/// By operation of a prefix: its number in the whole. Both are in the order of their calls.
+/// Maps each operation of `prefix` to its index in `partition`. Both are in call order.
 fn numbers(partition: &Partition<'_>, prefix: &Partition<'_>) -> Vec<u32> {
     let mut whole = (0u32..).zip(&partition.steps);
     prefix
@@ -263,7 +262,7 @@ mod tests {
     use crate::history::recorded::{Asked, Outcome};
 
     #[test]
-    fn zones_find_the_shortest_prefix_where_the_search_may_not_look() {
+    fn zones_find_the_shortest_prefix_when_the_search_budget_runs_out() {
         let mut history = generate(Shape::new(300, 4));
         let read = history
             .operations
@@ -293,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_where_it_shows_first_is_explained() {
+    fn key_with_the_earliest_violation_is_explained() {
         let mut history = generate(Shape {
             keys: 3,
             ..Shape::new(300, 4)
@@ -327,7 +326,7 @@ mod tests {
 {"process": 1, "type": "ok", "f": "read", "value": "2"}"#;
 
     #[test]
-    fn a_prefix_knows_what_failed_later() {
+    fn write_that_fails_later_has_no_effect_in_the_prefix() {
         let lines = r#"{"process": 0, "type": "invoke", "f": "write", "value": 1}
 {"process": 1, "type": "invoke", "f": "read"}
 {"process": 1, "type": "ok", "f": "read", "value": 1}
@@ -336,7 +335,7 @@ mod tests {
         let why = explain(&history, 0, Budget::default()).expect("an explanation");
         assert_eq!((why.operation, &why.prefix[..]), (1, &[1][..]));
         let text = text::explanation(&history, &why);
-        let said = "given how every operation ended, the shortest prefix that is not linearizable";
+        let said = "its return ends the shortest non-linearizable prefix";
         assert!(text.contains(said), "{text}");
     }
 
@@ -361,7 +360,7 @@ mod tests {
         assert!(text.contains("contradiction: "), "{text}");
         let client = |of: &crate::history::recorded::Recorded| format!("c{}", of.process + 1);
         let said = text::said(&history, &why, client);
-        assert_eq!(said, "c3 saw nothing, after <b> was acknowledged at #2");
+        assert_eq!(said, "c3 saw nil, after <b> was acknowledged at #2");
         let mut answer = serde_json::Map::new();
         json::explain(&mut answer, &history, &why);
         assert_eq!(answer["operation"]["process"], 3);

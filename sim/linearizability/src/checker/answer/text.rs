@@ -1,4 +1,4 @@
-//! Operations and explanations in words.
+//! Renders operations and counterexamples as text.
 
 use std::fmt::Write;
 
@@ -8,10 +8,10 @@ use crate::checker::witness::Refuted;
 use crate::history::recorded::{Asked, History, Outcome, Recorded};
 use crate::history::values::{ABSENT, Form, Val};
 
-/// How many operations of a long order are shown.
+/// The maximum number of operations shown from one list.
 const SHOWN: usize = 12;
 
-/// A value in at most `room` characters or so; absent is `nil`.
+/// Formats a value, eliding the middle if it exceeds `room` characters. An absent value is `nil`.
 #[must_use]
 pub fn value(history: &History, value: Val, room: usize) -> String {
     let whole = match history.values.get(value) {
@@ -31,7 +31,7 @@ pub fn value(history: &History, value: Val, room: usize) -> String {
     format!("{start}…{end}")
 }
 
-/// What an operation did and what came back: `cas [1 2] → saw 3`.
+/// Formats an operation and its result, such as `cas [1 2] → saw 3`.
 #[must_use]
 pub fn action(history: &History, operation: &Recorded) -> String {
     let show = |shown| value(history, shown, 48);
@@ -66,7 +66,7 @@ pub fn action(history: &History, operation: &Recorded) -> String {
     }
 }
 
-/// An operation with its process and its times, and its lines where it has some.
+/// Formats the operation with index `number`, with its process, its times and any line numbers.
 #[must_use]
 pub fn line(history: &History, number: u32) -> String {
     let operation = &history.operations[number as usize];
@@ -89,13 +89,13 @@ pub fn line(history: &History, number: u32) -> String {
     line
 }
 
-/// A contradiction in a sentence or two.
+/// Describes a contradiction in one sentence, followed by its operations on separate lines.
 #[must_use]
 pub fn contradiction(history: &History, contradiction: &Contradiction) -> String {
     let line = |number: u32| line(history, number);
     match *contradiction {
         Contradiction::Unwritten { operation } => format!(
-            "nothing can have made what it found:\n    {}",
+            "no sequence of writes can have produced the value that this operation observed:\n    {}",
             line(operation)
         ),
         Contradiction::Unmade {
@@ -104,9 +104,9 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
             value: unmade,
         } => {
             let (made, found) = match history.operations[operation as usize].asked {
-                Asked::Dequeue => ("enqueued", "take"),
+                Asked::Dequeue => ("enqueued", "dequeued"),
                 Asked::Txn(_) => ("written", "read"),
-                _ => ("added", "find"),
+                _ => ("added", "observed"),
             };
             let to = if place == ABSENT {
                 String::new()
@@ -114,21 +114,21 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
                 format!(" to {}", value(history, place, 48))
             };
             format!(
-                "nobody can have {made} {}{to} for this to {found} it:\n    {}",
+                "no operation can have {made} {}{to} before this operation {found} it:\n    {}",
                 value(history, unmade, 48),
                 line(operation)
             )
         }
         Contradiction::Backwards { first, second } => {
             format!(
-                "the second was over before the first began, and yet must follow it:\n    {}\n    \
-                 {}",
+                "the values require the first operation to precede the second, but the second \
+                 returned before the first was called:\n    {}\n    {}",
                 line(first),
                 line(second)
             )
         }
         Contradiction::Forked { one, other } => format!(
-            "both cannot have followed the same value:\n    {}\n    {}",
+            "two updates were applied to the same version of the value:\n    {}\n    {}",
             line(one),
             line(other)
         ),
@@ -138,10 +138,10 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
             other_from,
             other_to,
         } => {
-            let start = |from: Option<u32>| from.map_or_else(|| "the start".into(), line);
+            let start = |from: Option<u32>| from.map_or_else(|| "the initial value".into(), line);
             format!(
-                "all that concerns one value stands together, yet each of these two must stand \
-                 before the other:\n    from {}\n      to {}\n    from {}\n      to {}",
+                "the operations on one value must be contiguous, but each of these two groups must \
+                 precede the other:\n    from {}\n      to {}\n    from {}\n      to {}",
                 start(from),
                 line(to),
                 start(other_from),
@@ -150,8 +150,8 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
         }
         Contradiction::Differs { operation, witness } => {
             format!(
-                "the value that the first did not find was there all the time, as the second \
-                 saw:\n    {}\n    {}",
+                "the first operation reported a mismatch, but the second shows that the expected \
+                 value was current throughout:\n    {}\n    {}",
                 line(operation),
                 line(witness)
             )
@@ -159,13 +159,17 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
     }
 }
 
-/// What was found that no order explains, as a client would say it, and what speaks against it: `c2 saw 1,
-/// after 2 was acknowledged at #7`. `who` names the client of an operation.
+/// Summarises a violation in one line, such as `c2 saw 1, after 2 was acknowledged at #7`.
+/// `client_name` names the client of an operation.
 #[must_use]
-pub fn said(history: &History, why: &Explanation, who: impl Fn(&Recorded) -> String) -> String {
+pub fn said(
+    history: &History,
+    why: &Explanation,
+    client_name: impl Fn(&Recorded) -> String,
+) -> String {
     let of = |number: u32| &history.operations[number as usize];
     let show = |shown| match shown {
-        ABSENT => "nothing".to_owned(),
+        ABSENT => "nil".to_owned(),
         shown => value(history, shown, 48).trim_matches('"').to_owned(),
     };
     let made = |number: u32| match of(number).asked {
@@ -174,7 +178,7 @@ pub fn said(history: &History, why: &Explanation, who: impl Fn(&Recorded) -> Str
     };
     let said = |number: u32| match (of(number).asked, of(number).outcome) {
         (_, Outcome::Saw(found)) | (Asked::Read, Outcome::Ok(found)) => {
-            format!("{} saw {}", who(of(number)), show(found))
+            format!("{} saw {}", client_name(of(number)), show(found))
         }
         _ => format!("{} was acknowledged", made(number)),
     };
@@ -198,38 +202,43 @@ pub fn said(history: &History, why: &Explanation, who: impl Fn(&Recorded) -> Str
         }) => after(other_to, before),
         Some(Contradiction::Forked { one, other }) => {
             let [one, other] = [one, other].map(made);
-            format!("{found}, and {one} and {other} both followed one value")
+            format!("{found}, but {one} and {other} were both applied to the same version")
         }
         Some(Contradiction::Unwritten { .. } | Contradiction::Unmade { .. }) => {
-            format!("{found}, which nobody can have written by then")
+            format!("{found}, which no operation can have written by then")
         }
         Some(Contradiction::Torn { .. } | Contradiction::Differs { .. }) | None => {
-            format!("{found}, and no order has a place for that")
+            format!("{found}, which no linearization allows")
         }
     }
 }
 
-/// Why the log's order is no linearization.
+/// Describes why the log order is not a linearization.
 #[must_use]
 pub fn refuted(history: &History, refuted: Refuted) -> String {
     let line = |number: u32| line(history, number);
     match refuted {
-        Refuted::Missing { operation } => format!("the log has no place for {}", line(operation)),
+        Refuted::Missing { operation } => {
+            format!("the log has no position for {}", line(operation))
+        }
         Refuted::RealTime { earlier, later } => {
             format!(
-                "the log's order breaks real time: it puts the first of these before the second, \
-                 which was over before the first began\n    {}\n    {}",
+                "the log order violates real-time order: the first operation is earlier in the \
+                 log, but was called after the second returned\n    {}\n    {}",
                 line(earlier),
                 line(later)
             )
         }
         Refuted::Reply { operation } => {
-            format!("the log's order does not explain {}", line(operation))
+            format!(
+                "the log order contradicts the result of {}",
+                line(operation)
+            )
         }
     }
 }
 
-/// The whole explanation.
+/// Formats a whole counterexample as indented lines.
 #[must_use]
 pub fn explanation(history: &History, why: &Explanation) -> String {
     let mut out = String::new();
@@ -239,22 +248,18 @@ pub fn explanation(history: &History, why: &Explanation) -> String {
     }
     _ = writeln!(out, "  cannot be placed: {}", line(history, why.operation));
     let (calls, returned) = (why.prefix.len(), why.prefix.len() - why.open.len());
-    let prefix = if why.shortest {
-        "the shortest prefix"
-    } else {
-        "a prefix"
-    };
+    let prefix = if why.shortest { "the shortest" } else { "a" };
     _ = writeln!(
         out,
-        "  given how every operation ended, {prefix} that is not linearizable ends with its return: \
-         {calls} calls, {returned} returns"
+        "  its return ends {prefix} non-linearizable prefix: {calls} calls, {returned} returns \
+         (pending operations count with their final outcomes)"
     );
     if let Some(found) = &why.contradiction {
         _ = writeln!(out, "  contradiction: {}", contradiction(history, found));
     }
     let skipped = why.linearized.len().saturating_sub(SHOWN);
     let shown = if skipped > 0 {
-        format!(", the last {SHOWN} of them")
+        format!("; the last {SHOWN} are")
     } else {
         String::new()
     };
@@ -269,7 +274,7 @@ pub fn explanation(history: &History, why: &Explanation) -> String {
         _ = writeln!(out, "    {:>4}. {}", at + 1, line(history, *number));
     }
     if !why.open.is_empty() {
-        _ = writeln!(out, "  open when it returned:");
+        _ = writeln!(out, "  pending when it returned:");
         for number in why.open.iter().take(SHOWN) {
             _ = writeln!(out, "    {}", line(history, *number));
         }

@@ -1,52 +1,52 @@
-//! The conventions that decide what a failed cas and a read of nil say about the state.
+//! The conventions that decide how a failed cas and a read of nil are interpreted.
 //!
-//! The defaults depend on the content of a history, never on its file format. A failed cas that
-//! carries `saw` or `mismatch` is taken at its word under every convention, and one that carries
-//! only an error had no effect. A cas that saw its expected value is a violation where failures
-//! are mismatches; otherwise it failed for another reason.
+//! The defaults depend on the content of a history, never on its file format. The `saw` and
+//! `mismatch` fields of a failed cas are believed under every convention, and a cas that carries
+//! only an error had no effect. A failed cas that saw its expected value is a violation under
+//! [`FailedCas::Mismatch`]; otherwise it failed for another reason.
 
 use crate::history::input::model::Model;
 
-/// What a failed cas says if it carries no `saw`, `mismatch` or error.
+/// The meaning of a failed cas that carries no `saw`, `mismatch` or error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailedCas {
-    /// That another value was there than it expected.
+    /// The register did not hold the expected value.
     Mismatch,
-    /// That it had no effect, and nothing about the state.
+    /// The cas had no effect and reveals nothing about the state.
     NoEffect,
 }
 
-/// What a read says that returned nil or null.
+/// The meaning of a read that returned nil or null.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Nil {
-    /// That nothing was there.
+    /// The value was absent.
     Absent,
-    /// Nothing.
+    /// The result is unknown, so the read is ignored.
     Unknown,
 }
 
 /// Overrides of the default conventions.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Wanted {
-    /// Replaces the default.
+    /// The meaning of a failed cas, or `None` for the default.
     pub failed_cas: Option<FailedCas>,
-    /// Replaces the default.
+    /// The meaning of a read of nil, or `None` for the default.
     pub nil: Option<Nil>,
-    /// The value of every key at the start, as the format writes values.
+    /// The initial value of every key, in the syntax of the history file.
     pub initial: Option<String>,
 }
 
-/// What was taken.
+/// The conventions under which a history is interpreted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Conventions {
-    /// What a failed compare-and-set says.
+    /// The meaning of a failed cas.
     pub failed_cas: FailedCas,
-    /// What a read of nil says.
+    /// The meaning of a read of nil.
     pub nil: Nil,
 }
 
 impl Conventions {
-    /// A failure says only what it carries, and null is the absent value. This is the default.
+    /// A failed cas reveals nothing, and nil is the absent value. This is the default.
     pub const SYNOD: Self = Self {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Absent,
@@ -56,19 +56,19 @@ impl Conventions {
         failed_cas: FailedCas::Mismatch,
         nil: Nil::Absent,
     };
-    /// Nothing is known of the state from a failure or from nil, as in Knossos' register. This
-    /// is the default for a history that has nemesis operations or `[key value]` tuples.
+    /// A failed cas and a read of nil reveal nothing, as in Knossos' register. This is the default
+    /// for a history that has nemesis operations or `[key value]` tuples.
     pub const EDN: Self = Self {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Unknown,
     };
-    /// As in [`Conventions::EDN`], but nil is a value: a store in which nothing is absent.
+    /// Like [`Conventions::EDN`], but nil is an observed value, as in a key-value store.
     pub const STORE: Self = Self {
         failed_cas: FailedCas::NoEffect,
         nil: Nil::Absent,
     };
 
-    /// These, for a model: a queue from which nothing was taken was empty.
+    /// Adapts the conventions to `model`: a dequeue of nil always means that the queue was empty.
     #[must_use]
     pub fn of(self, model: Model) -> Self {
         match model {
@@ -80,7 +80,7 @@ impl Conventions {
         }
     }
 
-    /// These, but for what is wanted otherwise.
+    /// Returns the conventions with the overrides in `wanted` applied.
     #[must_use]
     pub fn with(self, wanted: &Wanted) -> Self {
         Self {
@@ -91,7 +91,7 @@ impl Conventions {
 }
 
 impl FailedCas {
-    /// Its name on the command line.
+    /// Returns the value of `--failed-cas` that selects this convention.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -102,7 +102,7 @@ impl FailedCas {
 }
 
 impl Nil {
-    /// Its name on the command line.
+    /// Returns the value of `--nil` that selects this convention.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

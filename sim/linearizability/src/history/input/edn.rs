@@ -4,10 +4,10 @@
 use crate::history::input::text::is_comment;
 use crate::history::values::{ABSENT, Form, Val, Values};
 
-/// How deep forms may be nested.
+/// The maximum nesting depth of forms.
 const DEEPEST: usize = 64;
 
-/// A form.
+/// An EDN form.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Edn {
     /// `nil`.
@@ -16,10 +16,9 @@ pub enum Edn {
     Text(String),
     /// A keyword, without its colon.
     Keyword(String),
-    /// A whole number, in canonical digits.
+    /// An integer, in canonical digits.
     Whole(String),
-    /// A symbol, a character, a truth value: as it is written; a number with a point in its
-    /// shortest form.
+    /// A symbol, character or boolean as written, or a decimal number in its shortest form.
     Other(String),
     /// A vector or list.
     List(Vec<Edn>),
@@ -106,7 +105,7 @@ impl Edn {
             .map(|(_, value)| value)
     }
 
-    /// Canonical text.
+    /// Appends the canonical text to `out`.
     pub fn write(&self, out: &mut String) {
         match self {
             Edn::Nil => out.push_str("null"),
@@ -170,13 +169,13 @@ impl Edn {
 pub struct Reader<'t> {
     text: &'t str,
     at: usize,
-    /// The line at `at`, counted from 1.
+    /// The current line number, counted from 1.
     pub line: u32,
     whole_file: bool,
 }
 
 impl<'t> Reader<'t> {
-    /// A reader of this text, which begins in this line.
+    /// Creates a reader of `text`, whose first line has the number `line`.
     pub fn new(text: &'t str, line: u32) -> Self {
         Self {
             text,
@@ -210,7 +209,7 @@ impl<'t> Reader<'t> {
         self.at += 1;
     }
 
-    /// Steps over white space, comments and discarded forms, which may stand where no form follows.
+    /// Skips white space, comments and discarded forms (`#_`), even if no form follows them.
     fn skip_blank(&mut self, depth: usize) -> Result<(), String> {
         while let Some(byte) = self.peek() {
             if byte == b';' || depth == 0 && self.at_comment_line() {
@@ -241,7 +240,7 @@ impl<'t> Reader<'t> {
             && is_comment(self.rest())
     }
 
-    /// What closes the vector or list that stands next, if one does; steps into it.
+    /// If a vector or list starts here, consumes its opening bracket and returns the closing one.
     pub fn enter(&mut self) -> Result<Option<u8>, String> {
         self.skip_blank(0)?;
         let end = match self.peek() {
@@ -253,7 +252,7 @@ impl<'t> Reader<'t> {
         Ok(Some(end))
     }
 
-    /// Whether a vector or list that this closes ends here; if so, steps out of it.
+    /// Consumes the closing bracket `end` if it comes next, and returns whether it did.
     pub fn leave(&mut self, end: u8) -> Result<bool, String> {
         self.skip_blank(0)?;
         let ends = self.peek() == Some(end);
@@ -263,7 +262,7 @@ impl<'t> Reader<'t> {
         Ok(ends)
     }
 
-    /// The next form and the line in which it begins; none at the end.
+    /// Returns the next form and its first line, or `None` at the end of the text.
     pub fn next(&mut self) -> Result<Option<(u32, Edn)>, String> {
         self.skip_blank(0)?;
         if self.peek().is_none() {
@@ -279,7 +278,7 @@ impl<'t> Reader<'t> {
         }
         self.skip_blank(depth)?;
         match self.peek() {
-            None => Err("the text ends within a form".into()),
+            None => Err("the text ends inside a form".into()),
             Some(b'"') => self.string(),
             Some(b'[') => Ok(Edn::List(self.items(b']', depth)?)),
             Some(b'(') => Ok(Edn::List(self.items(b')', depth)?)),
@@ -291,9 +290,7 @@ impl<'t> Reader<'t> {
                 self.form(depth + 1)?;
                 self.form(depth + 1)
             }
-            Some(byte @ (b']' | b')' | b'}')) => {
-                Err(format!("`{}` closes nothing", char::from(byte)))
-            }
+            Some(byte @ (b']' | b')' | b'}')) => Err(format!("unmatched `{}`", char::from(byte))),
             Some(_) => self.atom(),
         }
     }
@@ -336,7 +333,7 @@ impl<'t> Reader<'t> {
         self.skip();
         let mut escaped = false;
         loop {
-            let byte = self.peek().ok_or("a regex does not end")?;
+            let byte = self.peek().ok_or("unterminated regex")?;
             self.skip();
             if byte == b'"' && !escaped {
                 return Ok(());
@@ -392,7 +389,7 @@ impl<'t> Reader<'t> {
         loop {
             let rest = &self.text[self.at..];
             let Some(end) = rest.find(['"', '\\']) else {
-                return Err("a string does not end".into());
+                return Err("unterminated string".into());
             };
             self.line = self.line.saturating_add(
                 u32::try_from(rest[..end].matches('\n').count()).unwrap_or(u32::MAX),
@@ -403,7 +400,7 @@ impl<'t> Reader<'t> {
                 return Ok(Edn::Text(text));
             }
             let Some(escaped) = self.text[self.at..].chars().next() else {
-                return Err("a string does not end".into());
+                return Err("unterminated string".into());
             };
             self.at += escaped.len_utf8();
             text.push(match escaped {
@@ -419,14 +416,14 @@ impl<'t> Reader<'t> {
         }
     }
 
-    /// A character as Java writes it: in one unit of UTF-16, or in two.
+    /// Reads the digits of a `\u` escape: one UTF-16 code unit, or a surrogate pair.
     fn escaped_unit(&mut self) -> Result<char, String> {
         let unit = |at: usize| {
             self.text
                 .get(at..at + 4)
                 .and_then(|digits| u16::from_str_radix(digits, 16).ok())
         };
-        let wrong = "a string has a `\\u` that is no character";
+        let wrong = "a string has an invalid `\\u` escape";
         let first = unit(self.at).ok_or(wrong)?;
         let escaped = self.text[self.at + 4..].starts_with("\\u");
         let second = unit(self.at + 6).filter(|_| escaped && (0xd800..0xdc00).contains(&first));
@@ -449,7 +446,7 @@ impl<'t> Reader<'t> {
 
     fn atom(&mut self) -> Result<Edn, String> {
         if self.peek() == Some(b'\\') {
-            // A character may be one that ends words.
+            // A character literal may be a delimiter, such as `\(`.
             let first: String = self.text[self.at..].chars().take(2).collect();
             self.at += first.len();
             return Ok(Edn::Other(first + self.word()));
@@ -491,7 +488,7 @@ fn qualify(namespace: &str, key: Edn) -> Edn {
     }
 }
 
-/// Canonical digits of a whole number: `+07N` is `7`.
+/// Returns the canonical digits of an integer: `+07N` becomes `7`.
 fn whole(word: &str) -> Option<String> {
     let (minus, digits) = match word.strip_prefix('-') {
         Some(digits) => ("-", digits),
@@ -509,8 +506,8 @@ fn whole(word: &str) -> Option<String> {
     })
 }
 
-/// The shortest form of a number with a point or an exponent: `1.50` is `1.5`, and `1.0` is not the
-/// whole number `1`.
+/// Returns the shortest form of a decimal number: `1.50` becomes `1.5`. `1.0` stays distinct from
+/// the integer `1`.
 fn decimal(word: &str) -> Option<String> {
     let number = word.starts_with(|c: char| c.is_ascii_digit() || matches!(c, '-' | '+' | '.'))
         && word.contains(|c: char| c.is_ascii_digit());
@@ -531,7 +528,7 @@ mod tests {
     }
 
     #[test]
-    fn forms() {
+    fn basic_forms_are_parsed() {
         assert_eq!(one("nil"), Edn::Nil);
         assert_eq!(one(" ; so\n #_ ignored -007N"), Edn::Whole("-7".into()));
         assert_eq!(one("1.50"), one("15e-1"));
@@ -544,7 +541,9 @@ mod tests {
             one("#jepsen.history.Op{:process 3, :value #jepsen.independent.Tuple [:k [1 nil]]}");
         assert_eq!(op.get("process"), Some(&Edn::Whole("3".into())));
         let mut text = String::new();
-        op.get("value").expect("it is there").write(&mut text);
+        op.get("value")
+            .expect("the map has a value")
+            .write(&mut text);
         assert_eq!(text, "[:k,[1,null]]");
     }
 
@@ -576,7 +575,7 @@ mod tests {
     }
 
     #[test]
-    fn discarded_forms_and_symbolic_values() {
+    fn discarded_forms_are_skipped_and_symbolic_values_are_kept() {
         assert_eq!(one("[1 #_2]"), one("[#_#_ 3 4 1]"));
         assert_eq!(one("{:a 1 #_:b #_ [2 {}]}"), one("{:a 1}"));
         assert_eq!(
@@ -587,7 +586,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_has_no_order_and_is_no_vector() {
+    fn set_is_unordered_and_differs_from_a_vector() {
         let text = |form: &str| {
             let mut text = String::new();
             one(form).write(&mut text);
@@ -598,7 +597,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_are_those_of_the_beginning() {
+    fn form_reports_its_first_line() {
         let mut reader = Reader::new("{:a\n1}\n\n\"x\ny\" z", 1);
         let lines: Vec<u32> = std::iter::from_fn(|| reader.next().expect("forms"))
             .map(|(line, _)| line)
@@ -607,7 +606,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_form_is_an_error() {
+    fn malformed_forms_are_errors() {
         for text in [
             "{:a}",
             "[1",

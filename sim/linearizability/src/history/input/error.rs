@@ -1,36 +1,36 @@
-//! Why something is not a history.
+//! The errors of the history readers.
 
 use thiserror::Error;
 
-/// Why something is not a history.
+/// The reason why a history could not be read.
 #[derive(Debug, Error)]
 pub enum InputError {
-    /// A line makes no sense, by itself or after those before it.
+    /// A line is malformed or inconsistent with earlier lines.
     #[error("line {line}: {message}")]
     Line {
-        /// Counted from 1.
+        /// The line number, counted from 1.
         line: u32,
-        /// What is wrong, and what should be there.
+        /// A description of the problem and of the expected input.
         message: String,
     },
-    /// Several lines make no sense by themselves.
+    /// Several lines are malformed.
     #[error("{}", lines(.0))]
     Lines(Vec<Self>),
-    /// There is no operation in it.
-    #[error("there is no operation in it; expected {expected}")]
+    /// The input contains no operations.
+    #[error("the input has no operations; expected {expected}")]
     Empty {
-        /// What was looked for.
+        /// Examples of the expected input.
         expected: &'static str,
     },
-    /// The value at the start is not written as the history writes values.
-    #[error("the initial value {value:?} is none: {message}")]
+    /// The initial value is malformed or does not fit the history.
+    #[error("the initial value {value:?} is invalid: {message}")]
     Initial {
-        /// As it was given.
+        /// The value as the user gave it.
         value: String,
-        /// What is wrong with it.
+        /// A description of the problem.
         message: String,
     },
-    /// It cannot be read.
+    /// The input could not be read or decoded.
     #[error("{0}")]
     Io(#[from] std::io::Error),
 }
@@ -41,7 +41,7 @@ fn lines(errors: &[InputError]) -> String {
 }
 
 impl InputError {
-    /// These errors together, if there are any.
+    /// Combines `errors` into one error. Returns `Ok` if there are none.
     pub(super) fn all(mut errors: Vec<Self>) -> Result<(), Self> {
         match errors.len() {
             0 => Ok(()),

@@ -271,7 +271,7 @@ impl EtcdOperation {
     }
 }
 
-/// What the whole history says about one key.
+/// The facts about one key that are collected from the whole history.
 #[derive(Default)]
 struct KeyFacts {
     /// The value at each mod revision; `None` if responses disagree.
@@ -458,7 +458,7 @@ impl<'a> Projection<'a> {
         });
         let end = out.interval.ret.and_then(Timestamp::ticks);
         for (key, facts) in covered {
-            // The absence of a key says nothing if no put of it can have taken effect yet.
+            // The absence of a key is uninformative if no put of it can have taken effect yet.
             if facts.existed && facts.first_put <= end && !returned.contains(key) {
                 out.read(key, Edn::Nil);
             }

@@ -1,7 +1,7 @@
 //! The invocations and completions that every format is parsed into.
 //!
-//! Parsers decide nothing about the meaning of an [`Event`]. That is why a run gets the same verdict
-//! in every format.
+//! Parsers decide nothing about the meaning of an [`Event`]. That is why a run gets the same
+//! verdict in every format.
 
 use std::fmt;
 
@@ -17,11 +17,11 @@ use crate::history::recorded::Place;
 pub enum Kind {
     /// The operation starts.
     Invoke,
-    /// It took effect.
+    /// The operation took effect.
     Ok,
-    /// It had no effect.
+    /// The operation had no effect.
     Fail,
-    /// Its outcome is unknown.
+    /// The outcome is unknown.
     Info,
 }
 
@@ -61,12 +61,13 @@ impl ProcessId {
             Edn::Other(symbol) if symbol.starts_with(char::is_alphabetic) => {
                 Ok(Self::named(symbol))
             }
-            _ => Err("the process is no whole number and no name".into()),
+            _ => Err("the process must be an integer or a name".into()),
         }
     }
 
-    /// Whether an event of this process is a fault injection rather than a client operation. Besides
-    /// `:nemesis`, that is any named or negative process that reports a function of no model.
+    /// Whether an event of this process is a fault injection rather than a client operation.
+    /// Besides `:nemesis`, that is any named or negative process that reports a function of no
+    /// model.
     pub fn is_nemesis(&self, kind: Option<Kind>, function: Option<&str>) -> bool {
         let is_known = function.and_then(Function::named).is_some();
         let injects = || kind == Some(Kind::Info) && !is_known;
@@ -176,7 +177,7 @@ impl Event {
     }
 }
 
-/// What a parser makes of one line, map or object.
+/// The result of parsing one line, map or object.
 #[derive(Debug)]
 pub enum Parsed {
     /// An invocation or a completion.

@@ -3,7 +3,7 @@
 use crate::history::input::error::InputError;
 use crate::history::input::text::Lines;
 
-/// How a history is written.
+/// The file format of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
     /// Detected from the first characters after any comments.

@@ -1,11 +1,11 @@
-//! What operations are called, and which of them each model has.
+//! The function names of operations (Jepsen's `:f`), and the models that support each.
 
 use crate::history::input::model::DataType;
 
-/// What an operation does.
+/// The function of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Function {
-    /// `read`, `get`; of a set: the whole of it.
+    /// `read` or `get`. On a set, returns all members.
     Read,
     /// `write`, `put`.
     Write,
@@ -15,17 +15,17 @@ pub enum Function {
     Append,
     /// `delete`.
     Delete,
-    /// `acquire`, of a lock: a swap from free, which is absent, to taken.
+    /// `acquire`: takes a lock. Modelled as a cas from nil to "taken".
     Acquire,
-    /// `release`, of a lock: the other way round.
+    /// `release`: frees a lock. Modelled as a cas from "taken" to nil.
     Release,
-    /// `enqueue`, at the end of a queue.
+    /// `enqueue`: adds a value to the back of a queue.
     Enqueue,
-    /// `dequeue`, from the front of a queue.
+    /// `dequeue`: removes the value at the front of a queue.
     Dequeue,
-    /// `add`, to a set.
+    /// `add`: adds a value to a set, or an amount to a counter.
     Add,
-    /// `remove`, from a set.
+    /// `remove`: removes a value from a set.
     Remove,
     /// `contains`: whether a value is in a set.
     Contains,
@@ -78,7 +78,7 @@ impl Function {
         }
     }
 
-    /// Whether what it returns is an answer, and not what it was called with.
+    /// Whether the value of a completion is a result, rather than a copy of the argument.
     pub fn answers(self) -> bool {
         matches!(
             self,
@@ -86,7 +86,7 @@ impl Function {
         )
     }
 
-    /// Whether it is invoked without a value.
+    /// Whether the function is invoked without a value.
     pub fn has_no_argument(self) -> bool {
         use Function::{Acquire, Delete, Dequeue, Drain, Read, Release};
         matches!(self, Read | Delete | Dequeue | Drain | Acquire | Release)

@@ -1,7 +1,7 @@
-//! JSON values as they are compared: by what they are, however they are written.
+//! Converts JSON values to a canonical form, so that equal values compare equal.
 //!
-//! `7`, `7.0` and `70e-1` are one number, however long, and the order of the fields of an object
-//! says nothing.
+//! `7`, `7.0` and `70e-1` are the same number, at any precision. The order of an object's fields is
+//! ignored.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -16,11 +16,10 @@ use crate::history::input::edn::Edn;
 /// The most fields that an operation may have. Fields are looked up by linear search.
 const FIELDS_MAX: usize = 1000;
 
-/// How deep values may be nested.
+/// The maximum nesting depth of values.
 const DEEPEST: usize = 64;
 
-/// How far an exponent may move the point. Only so that a few characters cannot stand for a
-/// gigabyte.
+/// The largest absolute exponent. The limit keeps a short number from expanding to gigabytes.
 const EXPONENT_MAX: usize = 1000;
 
 /// Converts well-formed JSON text to a value.
@@ -140,8 +139,7 @@ pub fn describe(error: &serde_json::Error) -> String {
     }
 }
 
-/// A number in decimal digits without an exponent and without zeros that say nothing: exact, as
-/// JSON's numbers are.
+/// Returns a number as exact decimal digits, without an exponent or redundant zeros.
 pub fn number(text: &str) -> Result<Cow<'_, str>, String> {
     let (minus, unsigned) = text
         .strip_prefix('-')
@@ -165,7 +163,7 @@ pub fn number(text: &str) -> Result<Cow<'_, str>, String> {
         .ok()
         .filter(|places| *places <= EXPONENT_MAX)
         .ok_or_else(far)?;
-    // The point stands behind this many digits, of which there are as many as are needed.
+    // Pad the digits with zeros so that the shifted decimal point falls within them.
     let (digits, point) = if back {
         (format!("{}{digits}", "0".repeat(places)), whole.len())
     } else {
@@ -193,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_equal_if_they_are() {
+    fn equal_numbers_have_the_same_canonical_text() {
         for (written, number) in [
             ("7", "7"),
             ("7.0", "7"),
@@ -216,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_compared_by_what_they_are() {
+    fn values_compare_by_content_not_by_spelling() {
         assert_eq!(
             canonical(r#"{"b": [1.0, null], "a": "\u0041"}"#),
             canonical(r#"{"a":"A","b":[1,null]}"#)

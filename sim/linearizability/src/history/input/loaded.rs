@@ -5,12 +5,12 @@ use crate::history::input::model::DataType;
 use crate::history::input::outcome::Reading;
 use crate::history::recorded::{History, Outcome};
 
-/// A history, and how its words were taken.
+/// A history and the conventions under which it was read.
 #[derive(Clone, Debug)]
 pub struct Input {
     /// The history.
     pub history: History,
-    /// What its words were taken to mean.
+    /// The conventions in effect.
     pub conventions: Conventions,
 }
 
@@ -24,7 +24,7 @@ pub struct LoadedHistory {
     pub data_type: DataType,
     /// The conventions in effect.
     pub conventions: Conventions,
-    /// What the reader ignored or guessed, for the user.
+    /// Messages for the user about input that the reader ignored or had to guess at.
     pub warnings: Vec<String>,
     /// How many operations succeeded, or were a cas that failed without an error. A history without
     /// any has no observation to check.

@@ -1,8 +1,8 @@
 //! Parses the lines of Jepsen's `history.txt` and `jepsen.log`.
 //!
-//! An operation is `[prefix] <process> <:type> <:f> <value> [error]`. Other log messages are skipped.
-//! A line that resembles an operation but does not parse is an error, because skipping it could hide
-//! a violation.
+//! An operation is `[prefix] <process> <:type> <:f> <value> [error]`. Other log messages are
+//! skipped. A line that resembles an operation but does not parse is an error, because skipping it
+//! could hide a violation.
 
 use crate::history::input::edn::{Edn, Reader};
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
@@ -120,7 +120,11 @@ fn operation(
         return Ok((!is_prose).then_some(Parsed::Nemesis));
     }
     match (is_name, name.and_then(Function::named)) {
-        (Some(false), Some(_)) => return Err(format!("`{process}` before the type is no process")),
+        (Some(false), Some(_)) => {
+            return Err(format!(
+                "`{process}` before the type is not a valid process"
+            ));
+        }
         (Some(_), None) => return Ok(None),
         _ => {}
     }
@@ -132,7 +136,8 @@ fn operation(
     })?;
     let mut reader = Reader::new(rest, line);
     let (value, has_error) = match reader.next() {
-        // Old versions of Jepsen have no error column, and replace the value: `:fail :cas :timed-out`.
+        // Old versions of Jepsen have no error column, and replace the value:
+        // `:fail :cas :timed-out`.
         Ok(Some((_, Edn::Keyword(_)))) | Err(_) if matches!(kind, Kind::Fail | Kind::Info) => {
             (None, true)
         }

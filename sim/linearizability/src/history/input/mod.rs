@@ -51,17 +51,16 @@ pub use reader::HistoryReader;
 /// Reads a history to its end, under the default conventions.
 ///
 /// # Errors
-/// The lines that make no sense by themselves, or the first that does not go with those before it.
+/// Returns the malformed lines, or the first line that is inconsistent with earlier ones.
 pub fn read(input: impl BufRead, format: Format, model: Model) -> Result<History, InputError> {
     read_as(input, format, model, &Wanted::default()).map(|input| input.history)
 }
 
-/// Reads a history to its end, by the conventions that are wanted. [`HistoryReader`] also returns
-/// the warnings.
+/// Reads a history to its end, with the overrides in `wanted`. Use [`HistoryReader`] to get the
+/// warnings too.
 ///
 /// # Errors
-/// The lines that make no sense by themselves, the first that does not go with those before it, or a
-/// wanted value that is none.
+/// As for [`read`], and also if the initial value in `wanted` is invalid.
 pub fn read_as(
     input: impl BufRead,
     format: Format,

@@ -1,6 +1,6 @@
-//! What a history is about.
+//! The built-in data types that a history file can describe.
 
-/// What the operations are on.
+/// A built-in model. [`DataType`] lists these and the models that were added later.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Model {
     /// One register; operations have no key.
@@ -18,7 +18,7 @@ pub enum Model {
 }
 
 impl Model {
-    /// All of them.
+    /// Every variant.
     pub const ALL: [Self; 6] = [
         Self::Register,
         Self::KeyValue,
@@ -28,13 +28,13 @@ impl Model {
         Self::MultiRegister,
     ];
 
-    /// Its name on the command line.
+    /// The value of `--model` that selects the model.
     #[must_use]
     pub const fn name(self) -> &'static str {
         DataType::of(self).name()
     }
 
-    /// What its operations are called, for messages.
+    /// The names of the model's operations, for messages.
     #[must_use]
     pub const fn functions(self) -> &'static str {
         DataType::of(self).functions()

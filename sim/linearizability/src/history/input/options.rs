@@ -17,7 +17,7 @@ pub enum TimeField {
     LineOrder,
 }
 
-/// How a history is read.
+/// The settings of a [`HistoryReader`](super::HistoryReader).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ReadOptions {

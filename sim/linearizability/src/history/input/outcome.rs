@@ -1,4 +1,4 @@
-//! Interprets the values of events: what an invocation asks for, and what a completion reports.
+//! Interprets the values of events: the arguments of an invocation and the result of a completion.
 
 use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
@@ -20,7 +20,7 @@ pub enum Reading {
     FailedCas([Outcome; 2]),
 }
 
-/// What an invocation asks for. A lock is a register that is nil or "taken", and a drain is a dequeue
+/// Interprets an invocation. A lock is a register that is nil or "taken", and a drain is a dequeue
 /// until `drain` expands it.
 pub fn asked(event: &Event, data_type: DataType, values: &mut Values) -> Result<Asked, String> {
     let value = event.value.as_ref().filter(|value| **value != Edn::Nil);
@@ -52,9 +52,9 @@ pub fn asked(event: &Event, data_type: DataType, values: &mut Values) -> Result<
             expected: intern(&pair[0]),
             new: intern(&pair[1]),
         },
-        (Function::Cas, _) => return fail("the value of a cas is [old, new]"),
+        (Function::Cas, _) => return fail("the value of a cas must be [old, new]"),
         (Function::Append, Some(text @ Edn::Text(_))) => Asked::Append(intern(text)),
-        (Function::Append, _) => return fail("the value of an append is a string"),
+        (Function::Append, _) => return fail("the value of an append must be a string"),
         (Function::Enqueue, Some(value)) => Asked::Enqueue(intern(value)),
         (Function::Enqueue, None) => {
             return fail("an enqueue needs the value to put into the queue");
@@ -69,7 +69,7 @@ pub fn asked(event: &Event, data_type: DataType, values: &mut Values) -> Result<
         (Function::Remove, Some(value)) => Asked::Remove(intern(value)),
         (Function::Contains, Some(value)) => Asked::Contains(intern(value)),
         (Function::Add | Function::Remove | Function::Contains, None) => {
-            return fail("it needs the value that is to be in the set or not");
+            return fail("an add, remove or contains needs a value");
         }
         (Function::Txn, Some(value)) => Asked::Txn(transaction::called(intern(value), values)?),
         (Function::Txn, None) => return fail("a txn needs a list of reads and writes"),
@@ -133,7 +133,7 @@ fn succeeded(
     let fail = |message: &str| Err(message.into());
     let result = match (operation.asked, event.value.as_ref()) {
         (Asked::Read | Asked::Dequeue, None) => {
-            return fail("its ok needs the value that it returned, null for none");
+            return fail("the ok of a read or dequeue needs the returned value, or null for none");
         }
         (Asked::Dequeue, Some(value)) if event.function == Function::Drain => match value {
             Edn::List(items) if !items.contains(&Edn::Nil) => {
@@ -150,7 +150,7 @@ fn succeeded(
         (Asked::Read, Some(value)) if data_type == DataType::Set => match value {
             Edn::List(_) => value.intern_list(values),
             Edn::Set(members) => Edn::List(members.clone()).intern_list(values),
-            _ => return fail("the ok of a set's read needs a list of all that is in it"),
+            _ => return fail("the ok of a set's read needs a list of its members"),
         },
         (Asked::Read, Some(value))
             if data_type == DataType::Counter && value.as_integer::<i64>().is_none() =>
@@ -186,7 +186,7 @@ fn succeeded(
         _ => {
             let line = operation.lines[0];
             return Err(format!(
-                "it returns with another value than it was called with in line {line}"
+                "the value differs from that of the invocation in line {line}"
             ));
         }
     };

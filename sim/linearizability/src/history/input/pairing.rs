@@ -1,4 +1,4 @@
-//! Pairs each invocation with its completion, whatever format they were written in.
+//! Pairs each invocation with its completion, independently of the file format.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -134,7 +134,7 @@ impl Pairing {
         if let Some((open, _)) = process.open {
             let (name, line) = (&event.process, self.history.operations[open].lines[0]);
             return Err(format!(
-                "process {name} calls while its operation of line {line} is open"
+                "process {name} calls again while its operation in line {line} is pending"
             ));
         }
         let index = self.history.operations.len();
@@ -193,7 +193,7 @@ impl Pairing {
         {
             let line = operation.lines[0];
             return Err(format!(
-                "process {name} returns from another operation than it called in line {line}"
+                "process {name} completes a different operation from the one it invoked in line {line}"
             ));
         }
         let reading = outcome::completed(event, operation, self.data_type, values)?;
@@ -229,14 +229,15 @@ impl Pairing {
         let name = match (self.data_type, name) {
             (DataType::KeyValue, None) => {
                 return Err(
-                    "it has no key and no [key value] tuple, which the kv model needs; for \
+                    "the kv model needs a key or a [key value] tuple in each operation; for \
                             a single register, use `--model register`"
                         .into(),
                 );
             }
             (DataType::Register, Some(name)) if name != ABSENT && layout == Layout::Plain => {
                 return Err(
-                    "it has a key, which the register model has not; use `--model kv`".into(),
+                    "the operation has a key, but the register model has none; use `--model kv`"
+                        .into(),
                 );
             }
             (_, name) => name.unwrap_or(ABSENT),

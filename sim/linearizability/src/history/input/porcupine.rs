@@ -1,5 +1,5 @@
-//! Parses Porcupine's `Operation` as JSON: one object with `ClientId`, `Input`, `Call`, `Output` and
-//! `Return`.
+//! Parses Porcupine's `Operation` as JSON: one object with `ClientId`, `Input`, `Call`, `Output`
+//! and `Return`.
 //!
 //! Porcupine leaves `Input` and `Output` to the user. This module reads the usual shape, with an
 //! operation name, a key and a value. `etcd` reads the requests of etcd's robustness tests.
@@ -140,8 +140,8 @@ pub fn parse(
     })
 }
 
-/// Sets the kind and the value of `event` from the `output` object, or from a bare `result`. Returns
-/// whether `Ok: false` was taken for an unknown outcome.
+/// Sets the kind and the value of `event` from the `output` object, or from a bare `result`.
+/// Returns whether `Ok: false` was taken for an unknown outcome.
 fn complete(
     event: &mut Event,
     data_type: DataType,
@@ -185,7 +185,7 @@ fn complete(
         event.kind = Kind::Info;
         return Ok(true);
     } else if event.function.answers() || event.function == Function::Txn {
-        // `omitempty` drops the empty string, which is what a get of a missing key returns.
+        // `omitempty` drops the empty string, which a get of a missing key returns.
         event.value = result.or(event.get_or_put.then_some(Edn::Nil));
     } else if data_type == DataType::Counter {
         event.value = result.filter(|result| result.as_integer::<i64>().is_some());

@@ -73,8 +73,8 @@ impl HistoryReader {
         self.builder.take_errors()
     }
 
-    /// Reads one of several files of Porcupine operations. Its processes are called `name/ID`, which
-    /// tells the user what file a line number refers to.
+    /// Reads one of several files of Porcupine operations. Its processes are called `name/ID`, so
+    /// that the user can tell which file a line number refers to.
     ///
     /// # Errors
     /// As for [`HistoryReader::read`].
@@ -141,12 +141,12 @@ impl HistoryReader {
             match (reader.next(), reader.next()) {
                 (Ok(Some((_, value))), Ok(None)) => Ok(value),
                 (Err(message), _) => Err(message),
-                _ => Err("expected one value as the history writes them".into()),
+                _ => Err("expected one value in the syntax of the history".into()),
             }
         };
         let value = value.and_then(|value| match self.options.data_type {
             empty @ (DataType::Set | DataType::Queue) => {
-                Err(format!("a {} is empty at the start", empty.name()))
+                Err(format!("a {} always starts empty", empty.name()))
             }
             DataType::Counter if value.as_integer::<i64>().is_none() => {
                 Err("a counter holds a 64-bit integer".into())
@@ -203,7 +203,7 @@ impl HistoryReader {
             if is_list && list_end.is_none() {
                 return self.builder.add(
                     line,
-                    Err("something stands behind the list of operations".into()),
+                    Err("unexpected text after the list of operations".into()),
                 );
             }
             let parsed = match form.untagged() {
@@ -332,7 +332,7 @@ fn next_form(
         *list_end = None;
     }
     match reader.next()? {
-        None if list_end.is_some() => Err("the list of operations does not end".into()),
+        None if list_end.is_some() => Err("unterminated list of operations".into()),
         next => Ok(next),
     }
 }

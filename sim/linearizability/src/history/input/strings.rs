@@ -34,13 +34,13 @@ pub fn check_appends(history: &History) -> Result<(), InputError> {
         if let Some((Form::Other, bytes)) = history.values.get(history.initial) {
             return Err(InputError::Initial {
                 value: String::from_utf8_lossy(bytes).into_owned(),
-                message: "it is no string, and the history appends to it".into(),
+                message: "the history has appends, so the value must be a string".into(),
             });
         }
         for (value, line) in mentioned(operation) {
             if matches!(history.values.get(value), Some((Form::Other, _))) {
                 let message =
-                    format!("the value is no string, but line {first} appends to this key");
+                    format!("the value is not a string, but line {first} appends to this key");
                 return Err(InputError::at(line, message));
             }
         }
@@ -58,7 +58,7 @@ pub fn empty_string(history: &History) -> Option<Val> {
     values.find(|value| matches!(history.values.get(*value), Some((Form::Text, []))))
 }
 
-/// Replaces nil by `empty` in what an operation asks for.
+/// Replaces nil by `empty` in the arguments of an operation.
 pub fn ask_without_nil(asked: Asked, empty: Val) -> Asked {
     let filled = |value| if value == ABSENT { empty } else { value };
     match asked {
@@ -72,7 +72,7 @@ pub fn ask_without_nil(asked: Asked, empty: Val) -> Asked {
     }
 }
 
-/// Replaces nil by `empty` in what an operation observed.
+/// Replaces nil by `empty` in the result of an operation.
 pub fn observe_without_nil(asked: Asked, outcome: Outcome, empty: Val) -> Outcome {
     match (asked, outcome) {
         (Asked::Read, Outcome::Ok(ABSENT)) => Outcome::Ok(empty),

@@ -1,4 +1,4 @@
-//! Tests of the readers as a whole. `tests/histories` tests them through the command.
+//! End-to-end tests of the readers.
 
 use crate::checker::budget::Budget;
 use crate::checker::check::{Verdict, check};
@@ -34,7 +34,7 @@ fn sets_and_queues_begin_empty() {
 }
 
 #[test]
-fn a_set_as_a_value_has_no_order_and_is_no_list() {
+fn set_value_is_unordered_and_differs_from_a_list() {
     let text = "{:process 0, :type :invoke, :f :add, :value #{1 2}}
                     {:process 1, :type :invoke, :f :add, :value #{2 1}}
                     {:process 2, :type :invoke, :f :add, :value [1 2]}
@@ -52,7 +52,7 @@ fn a_set_as_a_value_has_no_order_and_is_no_list() {
 }
 
 #[test]
-fn an_array_is_as_good_as_lines() {
+fn json_array_reads_like_json_lines() {
     let lines = [
         r#"{"process": 1, "type": "invoke", "f": "write", "value": 7, "index": 0}"#,
         r#"{"process": "nemesis", "type": "info", "f": "start", "value": null, "index": 1}"#,
@@ -77,7 +77,7 @@ fn an_array_is_as_good_as_lines() {
             assert_eq!(one.ret - one.call, other.ret - other.call);
         }
     }
-    // In one line they come in their order.
+    // Events on the same line keep their order.
     let narrow = parsed(&format!("[{}]", lines.join(",")), Model::Register).expect("an array");
     assert!(narrow.operations[0].call < narrow.operations[1].call);
     let errors = [
@@ -90,7 +90,7 @@ fn an_array_is_as_good_as_lines() {
         ("[]", "no operation"),
     ];
     for (array, message) in errors {
-        let error = parsed(array, Model::Register).expect_err("it is wrong");
+        let error = parsed(array, Model::Register).expect_err("the array is malformed");
         assert!(error.contains(message), "{array}: {error}");
     }
 }
@@ -136,14 +136,14 @@ fn lines_become_operations() {
 }
 
 #[test]
-fn a_failure_that_speaks_is_taken_at_its_word() {
+fn explicit_fields_of_a_failed_cas_override_the_convention() {
     let outcomes = |failed_cas: Option<FailedCas>| {
         let text = [
             "",
             r#", "mismatch": true"#,
             r#", "mismatch": false"#,
             r#", "saw": 3"#,
-            // What it expected.
+            // The expected value.
             r#", "saw": 1"#,
         ]
         .iter()
@@ -182,7 +182,7 @@ fn a_failure_that_speaks_is_taken_at_its_word() {
 }
 
 #[test]
-fn a_failure_that_cannot_be_says_so_beside_appends_too() {
+fn impossible_mismatch_is_a_violation_in_a_history_with_appends() {
     let text = r#"{"process": 1, "type": "invoke", "f": "append", "value": "x"}
                       {"process": 1, "type": "ok", "f": "append"}
                       {"process": 1, "type": "invoke", "f": "cas", "value": ["x", "y"]}
@@ -198,7 +198,7 @@ fn a_failure_that_cannot_be_says_so_beside_appends_too() {
 }
 
 #[test]
-fn the_value_at_the_start_is_json() {
+fn initial_value_of_a_json_history_is_json() {
     let read = |initial: &str| {
         let wanted = Wanted {
             initial: Some(initial.into()),
@@ -211,8 +211,12 @@ fn the_value_at_the_start_is_json() {
     };
     assert_eq!(read("\"a\"").expect("a string"), "a");
     assert_eq!(read("null").expect("absent"), serde_json::Value::Null);
-    assert!(read("a").expect_err("a word").contains("\"a\" is none"));
-    assert!(read("7").expect_err("a number").contains("no string"));
+    assert!(read("a").expect_err("a word").contains("\"a\" is invalid"));
+    assert!(
+        read("7")
+            .expect_err("a number")
+            .contains("must be a string")
+    );
 }
 
 #[test]
@@ -228,7 +232,7 @@ fn a_set_is_read_as_a_list() {
         assert_eq!(read(list), Ok(1), "{list}");
     }
     for other in ["5", "\"5\"", r#"{"1": true}"#] {
-        let error = read(other).expect_err("it is no list");
+        let error = read(other).expect_err("the result is not a list");
         assert!(
             error.starts_with("line 2: ") && error.contains("a list"),
             "{error}"
@@ -246,7 +250,7 @@ fn errors_name_their_line() {
     let keyed = r#"{"process": 1, "type": "invoke", "f": "read", "key": "k"}"#;
     for (lines, line, what) in [
         (vec![back], 1, "without a call"),
-        (vec![call, call], 2, "line 1 is open"),
+        (vec![call, call], 2, "line 1 is pending"),
         (vec![call, back, back], 3, "without a call"),
         (vec![call, info, call], 3, "unknown outcome of line 2"),
         (vec![call, timed], 2, "has a time"),
@@ -264,7 +268,7 @@ fn errors_name_their_line() {
                 r#"{"process": 1, "type": "ok", "f": "write", "value": 1}"#,
             ],
             2,
-            "another operation",
+            "a different operation",
         ),
         (
             vec![r#"{"process": 1, "type": "invoke", "f": "write"}"#],
@@ -274,12 +278,12 @@ fn errors_name_their_line() {
         (
             vec![r#"{"process": [], "type": "invoke", "f": "read"}"#],
             1,
-            "no whole number",
+            "must be an integer",
         ),
         (
             vec![r#"{"process": 1.5, "type": "invoke", "f": "read"}"#],
             1,
-            "no whole number",
+            "must be an integer",
         ),
         (
             vec![r#"{"process": 1, "process": 2, "type": "invoke", "f": "read"}"#],
@@ -343,7 +347,7 @@ fn log_lines_become_operations() {
 }
 
 #[test]
-fn maps_of_both_shapes() {
+fn keys_come_from_a_key_field_or_from_tuples() {
     let kv = "{:process 0, :type :invoke, :f :append, :key \"0\", :value \"x\"}\n{:process 0, \
                   :type :ok, :f :append, :key \"0\", :value \"x\"}\n{:process 0, :type :invoke, \
                   :f :get, :key \"0\", :value nil}";
@@ -382,14 +386,14 @@ fn maps_of_both_shapes() {
     assert!(
         parsed("[{:process 0, :type :invoke, :f :read}", Model::Register)
             .expect_err("open")
-            .contains("does not end")
+            .contains("unterminated list")
     );
     let twice = "[{:process 0, :type :invoke, :f :read}]\n[{:process 0, :type :ok, :f :read, \
                      :value 1}]";
     assert!(
         parsed(twice, Model::Register)
             .expect_err("two lists")
-            .starts_with("line 2: something stands behind")
+            .starts_with("line 2: unexpected text after")
     );
 }
 
@@ -409,7 +413,7 @@ fn maps_in_one_line_are_in_order() {
 }
 
 #[test]
-fn the_value_at_the_start_is_edn() {
+fn initial_value_of_an_edn_history_is_edn() {
     let read = |initial: &str| {
         let wanted = Wanted {
             initial: Some(initial.into()),
@@ -425,12 +429,16 @@ fn the_value_at_the_start_is_edn() {
         "{history:?}"
     );
     assert_eq!(read("nil").expect("a history").initial, ABSENT);
-    assert!(read("1 2").expect_err("two").contains("\"1 2\" is none"));
-    assert!(read("[1").expect_err("a half").contains("\"[1\" is none"));
+    assert!(read("1 2").expect_err("two").contains("\"1 2\" is invalid"));
+    assert!(
+        read("[1")
+            .expect_err("a half")
+            .contains("\"[1\" is invalid")
+    );
 }
 
 #[test]
-fn a_history_of_a_nemesis_has_no_operations() {
+fn nemesis_only_history_is_valid_and_empty() {
     for text in [
         "{:process :nemesis, :type :info, :f :kill, :value nil}",
         "INFO jepsen.util - :nemesis :info :start nil",
@@ -467,7 +475,7 @@ fn a_line_that_was_cut_off_is_an_error() {
 }
 
 #[test]
-fn the_key_of_a_failure_is_that_of_the_call() {
+fn completion_without_a_key_uses_the_key_of_its_invocation() {
     let text = "{:process 0, :type :invoke, :f :write, :value [:k 1]} {:process 0, :type \
                     :info, :f :write, :value nil}";
     assert_eq!(

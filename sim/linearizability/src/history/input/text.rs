@@ -17,15 +17,15 @@ pub const TEXT_MAX_BYTES: u64 = 1 << 32;
 const UNSUPPORTED: [(&[u8], &str); 6] = [
     (
         b"\x28\xb5\x2f\xfd",
-        "is zstd-compressed; pipe it through `zstdcat` and name `-`",
+        "is zstd-compressed; pipe it through `zstdcat` and pass `-` as the file",
     ),
     (
         b"\xfd7zXZ\0",
-        "is xz-compressed; pipe it through `xzcat` and name `-`",
+        "is xz-compressed; pipe it through `xzcat` and pass `-` as the file",
     ),
     (
         b"BZh",
-        "is bzip2-compressed; pipe it through `bzcat` and name `-`",
+        "is bzip2-compressed; pipe it through `bzcat` and pass `-` as the file",
     ),
     (
         b"PK\x03\x04",

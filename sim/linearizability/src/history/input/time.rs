@@ -26,7 +26,7 @@ pub enum Timestamp {
 }
 
 impl Timestamp {
-    /// What `jepsen.history` writes for an event without a time.
+    /// The time that `jepsen.history` writes for an event without one.
     pub const UNSET: Self = Self::Number(-UNIT);
 
     /// Parses a number, a number in a string, or an ISO 8601 date and time.
@@ -54,7 +54,8 @@ impl Timestamp {
         }
     }
 
-    /// Whether this is `i64::MAX` or later, the return time of a Porcupine operation that timed out.
+    /// Whether this is `i64::MAX` or later, the return time of a Porcupine operation that timed
+    /// out.
     pub fn is_infinite(self) -> bool {
         matches!(self, Self::Number(ticks) if ticks >= i128::from(i64::MAX) * UNIT)
     }
@@ -195,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn other_text_is_no_time() {
+    fn other_text_is_rejected() {
         for text in [
             "",
             "soon",

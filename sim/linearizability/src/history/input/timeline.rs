@@ -46,7 +46,7 @@ impl Timeline {
             let (line, first) = *self.first.get_or_insert((event.line, event.time));
             if first.kind() != event.time.kind() {
                 return Err(format!(
-                    "it has {}, and line {line} has {}: write every time the same way, or pass \
+                    "this event has {}, but line {line} has {}: write every time the same way, or pass \
                      `--time-field none` to use the order of the lines",
                     event.time.kind(),
                     first.kind()

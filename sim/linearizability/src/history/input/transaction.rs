@@ -1,12 +1,14 @@
-//! Transactions as histories write them, `[[:read x nil] [:write y 2]]`, in the one form in which
-//! they are kept: `[["read", x], ["write", y, 2]]`, and `["read", x, 7]` once it is known what was
-//! read.
+//! Normalises transactions such as `[[:read x nil] [:write y 2]]`.
+//!
+//! The stored form is `[["read", x], ["write", y, 2]]`. A read with a known result is
+//! `["read", x, 7]`.
 
 use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
 use crate::history::values::{ABSENT, Val, Values};
 
-const EXPECTED: &str = "the value of a txn is a list of [read key value] and [write key value]";
+const EXPECTED: &str =
+    "the value of a txn must be a list of [read key value] and [write key value]";
 
 /// The error for a history of Elle's list-append workload.
 pub const LIST_APPEND: &str = "this is a transactional list-append history, as Elle's workloads \
@@ -25,7 +27,7 @@ pub fn is_read_write(value: &Edn) -> bool {
     matches!(value, Edn::List(steps) if !steps.is_empty() && steps.iter().all(accesses))
 }
 
-/// A part of a transaction, as it is written.
+/// One read or write of a transaction, as parsed.
 struct Written {
     writes: bool,
     key: Val,
@@ -66,19 +68,19 @@ fn kept(parts: &[Written], reads: impl Fn(&Written) -> bool, values: &mut Values
     values.list(&parts)
 }
 
-/// What was asked.
+/// Normalises the transaction of an invocation.
 ///
 /// # Errors
-/// It is no transaction.
+/// The value is not a list of reads and writes.
 pub fn called(transaction: Val, values: &mut Values) -> Result<Val, &'static str> {
     let parts = parts(transaction, values).ok_or(EXPECTED)?;
     Ok(kept(&parts, |_| false, values))
 }
 
-/// What came back.
+/// Normalises the transaction of a completion, keeping the results of its reads.
 ///
 /// # Errors
-/// It is no transaction, or another one than was asked.
+/// The value is not a list of reads and writes, or does not match the invocation `asked`.
 pub fn returned(
     asked: Val,
     transaction: Val,
@@ -87,7 +89,7 @@ pub fn returned(
 ) -> Result<Val, &'static str> {
     let parts = parts(transaction, values).ok_or(EXPECTED)?;
     if kept(&parts, |_| false, values) != asked {
-        return Err("it returns from another transaction than it called");
+        return Err("the transaction differs from that of the invocation");
     }
     let reads = |part: &Written| part.value != ABSENT || nil == Nil::Absent;
     Ok(kept(&parts, reads, values))

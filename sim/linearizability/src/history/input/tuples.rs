@@ -10,7 +10,7 @@ use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
 use crate::history::input::model::DataType;
 
-/// What the values of a history are.
+/// The layout of the `value` fields of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Layout {
     /// The arguments and results themselves.
@@ -61,8 +61,8 @@ impl TupleDetector {
         }
     }
 
-    /// Gives each invocation without an argument the key of its completion. A read without a result constrains
-    /// nothing, so any key serves.
+    /// Gives each invocation without an argument the key of its completion. A read without a result
+    /// constrains nothing, so any key serves.
     fn copy_keys_from_completions(&mut self) {
         let key_of = |event: &Event| match &event.value {
             Some(Edn::List(items)) if items.len() == 2 => Some(items[0].clone()),
