@@ -120,7 +120,12 @@ mod tests {
     use crate::history::operation::{Action, Call, Return};
 
     /// Returns whether the whole history is linearizable with this read appended.
-    fn in_one_go(online: &Online, key: &Text, value: Option<&Text>, place: Option<Place>) -> bool {
+    fn is_linearizable_with_read(
+        online: &Online,
+        key: &Text,
+        value: Option<&Text>,
+        place: Option<Place>,
+    ) -> bool {
         let (mut fork, process) = (online.clone(), u64::MAX);
         fork.invoke(
             process,
@@ -175,7 +180,8 @@ mod tests {
                 let key = text(*key);
                 for value in candidates.iter().chain(&candidates) {
                     for place in [None, Some(Place::after(1 << 20)), Some(Place::new(3, 0))] {
-                        let expected = in_one_go(&online, &key, value.as_ref(), place);
+                        let expected =
+                            is_linearizable_with_read(&online, &key, value.as_ref(), place);
                         let answer =
                             aftermath.judge(&key, value.as_ref(), place, Budget::default());
                         assert_eq!(

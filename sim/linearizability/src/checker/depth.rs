@@ -152,17 +152,17 @@ impl<'s, M: Mask> Depth<'s, M> {
     pub(super) fn advance<K: Machine>(&mut self, machine: &mut K, until: u64) -> Option<Ending> {
         while let Some(Pending { depth, operation }) = self.pending.pop() {
             self.above.truncate(depth);
-            let passed = match operation {
+            let reached_end = match operation {
                 None => {
-                    let there = self
+                    let node = self
                         .aside
                         .pop()
                         .expect("each deferred branch has a configuration");
-                    self.go_on(machine, there)
+                    self.go_on(machine, node)
                 }
                 Some(operation) => self.take(machine, operation),
             };
-            if passed {
+            if reached_end {
                 let path = self.path.last();
                 let order = self.path.order(path, self.steps, OPEN, machine);
                 return Some(Ending::Linearizable { order });
@@ -229,34 +229,34 @@ impl<'s, M: Mask> Depth<'s, M> {
     /// Linearizes `operation` in the last configuration of `above`. Returns whether the search
     /// reached the end of the history.
     fn take<K: Machine>(&mut self, machine: &mut K, operation: u32) -> bool {
-        let here = self.above.last().expect("a branch has a parent").clone();
-        self.leave(machine, here.configuration.path);
-        self.seek(machine, here.place as usize);
-        let last = self.events[here.place as usize] / 2;
-        let spot = self.spots[last as usize] as usize;
-        let Some((mut there, served)) = self.apply(machine, &here, operation) else {
+        let current = self.above.last().expect("a branch has a parent").clone();
+        self.leave(machine, current.configuration.path);
+        self.seek(machine, current.place as usize);
+        let last = self.events[current.place as usize] / 2;
+        let window_index = self.spots[last as usize] as usize;
+        let Some((mut node, observed)) = self.apply(machine, &current, operation) else {
             return false;
         };
-        if operation == last || self.readers.has(spot) && there.done.has(spot) {
-            there.done.remove(spot);
-            there.undone.remove(spot);
-            let there = Waiting {
-                configuration: there,
+        if operation == last || self.readers.has(window_index) && node.done.has(window_index) {
+            node.done.remove(window_index);
+            node.undone.remove(window_index);
+            let node = Waiting {
+                configuration: node,
                 fresh: false,
-                place: here.place + 1,
+                place: current.place + 1,
             };
-            return self.go_on(machine, there);
+            return self.go_on(machine, node);
         }
         // An operation that is indeterminate or legal in every state is only worth linearizing here
         // if its effect is observed before it is overwritten.
-        let hidden = self.steps[operation as usize].ret == OPEN
+        let needs_observer = self.steps[operation as usize].ret == OPEN
             || machine.effect(operation) != Effect::Partial;
         self.wait(
             machine,
             Waiting {
-                configuration: there,
-                fresh: hidden && !served,
-                place: here.place,
+                configuration: node,
+                fresh: needs_observer && !observed,
+                place: current.place,
             },
         );
         false
@@ -267,91 +267,91 @@ impl<'s, M: Mask> Depth<'s, M> {
     fn apply<K: Machine>(
         &mut self,
         machine: &mut K,
-        here: &Waiting<M>,
+        current: &Waiting<M>,
         operation: u32,
     ) -> Option<(Configuration<M>, bool)> {
         self.work += 1;
-        let state = machine.step(here.configuration.state, operation, here.place)?;
-        let mut there = here.configuration.clone();
-        there.state = state;
+        let state = machine.step(current.configuration.state, operation, current.place)?;
+        let mut node = current.configuration.clone();
+        node.state = state;
         if self.steps[operation as usize].ret == OPEN {
-            there.used = self.used.with(there.used, operation);
+            node.used = self.used.with(node.used, operation);
         } else {
-            let spot = self.spots[operation as usize] as usize;
-            there.done.add(spot);
-            if !self.readers.has(spot) {
-                there.undone.remove(spot);
+            let window_index = self.spots[operation as usize] as usize;
+            node.done.add(window_index);
+            if !self.readers.has(window_index) {
+                node.undone.remove(window_index);
             }
         }
-        there.path = self.path.push(there.path, operation, here.place);
+        node.path = self.path.push(node.path, operation, current.place);
         if machine.effect(operation) == Effect::Blind {
-            let undone = there.undone.clone();
-            there.done.add_common(&undone, &self.total);
+            let undone = node.undone.clone();
+            node.done.add_common(&undone, &self.total);
         }
-        let mut served = false;
+        let mut observed = false;
         let mut from = 0;
-        while let Some(reader) = self.readers.next(&there.done, from) {
+        while let Some(reader) = self.readers.next(&node.done, from) {
             from = reader + 1;
             self.work += 1;
             let operation = self.window[reader];
-            if machine.step(state, operation, here.place).is_some() {
-                there.done.add(reader);
-                served = true;
-                there.path = self.path.push(there.path, operation, here.place);
+            if machine.step(state, operation, current.place).is_some() {
+                node.done.add(reader);
+                observed = true;
+                node.path = self.path.push(node.path, operation, current.place);
             }
         }
-        Some((there, served))
+        Some((node, observed))
     }
 
     /// Advances over calls and over the returns of linearized operations. Returns whether the
     /// search reached the end of the history.
-    fn go_on<K: Machine>(&mut self, machine: &mut K, mut there: Waiting<M>) -> bool {
-        self.leave(machine, there.configuration.path);
-        self.seek(machine, there.place as usize);
+    fn go_on<K: Machine>(&mut self, machine: &mut K, mut node: Waiting<M>) -> bool {
+        self.leave(machine, node.configuration.path);
+        self.seek(machine, node.place as usize);
         while let Some(event) = self.events.get(self.at) {
             self.work += 1;
             let operation = event / 2;
             let known = self.steps[operation as usize].ret != OPEN;
-            let spot = self.spots[operation as usize] as usize;
+            let window_index = self.spots[operation as usize] as usize;
             if event % 2 == 0 {
                 let now = place(self.at);
                 self.forward(machine);
-                let configuration = &mut there.configuration;
+                let configuration = &mut node.configuration;
                 if known {
-                    configuration.undone.add(spot);
+                    configuration.undone.add(window_index);
                 }
                 if known
-                    && self.readers.has(spot)
+                    && self.readers.has(window_index)
                     && machine.step(configuration.state, operation, now).is_some()
                 {
-                    configuration.done.add(spot);
+                    configuration.done.add(window_index);
                     configuration.path = self.path.push(configuration.path, operation, now);
                 }
                 continue;
             }
-            there.place = place(self.at);
-            self.forget(machine, &mut there);
-            let configuration = &mut there.configuration;
-            configuration.state = machine.settle(configuration.state, there.place);
-            if !configuration.done.has(spot) {
-                self.wait(machine, there);
+            node.place = place(self.at);
+            self.forget(machine, &mut node);
+            let configuration = &mut node.configuration;
+            configuration.state = machine.settle(configuration.state, node.place);
+            if !configuration.done.has(window_index) {
+                self.wait(machine, node);
                 return false;
             }
-            if configuration.undone.has(spot) && !self.readers.has(spot) {
+            if configuration.undone.has(window_index) && !self.readers.has(window_index) {
                 // The operation may also be treated as not yet linearized.
-                self.aside_until_it_returns(&there);
+                self.aside_until_it_returns(&node);
             }
-            there.configuration.done.remove(spot);
-            there.configuration.undone.remove(spot);
+            node.configuration.done.remove(window_index);
+            node.configuration.undone.remove(window_index);
             self.forward(machine);
         }
         true
     }
 
     /// Defers the alternative in which the returning operation has not been linearized yet.
-    fn aside_until_it_returns(&mut self, there: &Waiting<M>) {
-        let mut other = there.clone();
-        let operation = self.events[there.place as usize] / 2;
+    fn aside_until_it_returns(&mut self, node: &Waiting<M>) {
+        let mut other = node.clone();
+        let operation = self.events[node.place as usize] / 2;
         other
             .configuration
             .done
@@ -365,71 +365,71 @@ impl<'s, M: Mask> Depth<'s, M> {
 
     /// Removes the indeterminate operations that no longer matter from the configuration's used
     /// set.
-    fn forget<K: Machine>(&mut self, machine: &K, there: &mut Waiting<M>) {
-        let idle = |operation: u32| machine.idle(operation, there.place);
-        let used = self.used.get(there.configuration.used);
+    fn forget<K: Machine>(&mut self, machine: &K, node: &mut Waiting<M>) {
+        let idle = |operation: u32| machine.idle(operation, node.place);
+        let used = self.used.get(node.configuration.used);
         if used.iter().any(|operation| idle(*operation)) {
             let used: Vec<u32> = used.into();
-            there.configuration.used = self.used.without(&used, idle);
+            node.configuration.used = self.used.without(&used, idle);
         }
     }
 
     /// Pushes a configuration and a branch for each candidate, unless it was visited before.
-    fn wait<K: Machine>(&mut self, machine: &mut K, there: Waiting<M>) {
-        let now = there.place;
+    fn wait<K: Machine>(&mut self, machine: &mut K, node: Waiting<M>) {
+        let now = node.place;
         if self.furthest < now {
             self.furthest = now;
-            self.longest = (there.configuration.path, None);
+            self.longest = (node.configuration.path, None);
         }
-        if !self.unseen(&there) {
+        if !self.unseen(&node) {
             return;
         }
         let last = self.events[now as usize] / 2;
-        let spot = self.spots[last as usize] as usize;
-        let last_is_blind = self.blind.has(spot);
-        let state = there.configuration.state;
+        let window_index = self.spots[last as usize] as usize;
+        let last_is_blind = self.blind.has(window_index);
+        let state = node.configuration.state;
         // Branches are popped from a stack, so the best candidate must sort last.
         let mut next: Vec<(bool, u32, u32)> = Vec::new();
         // Each candidate is compared with every pending operation.
         let cost = 1 + compared(self.window.len());
         for class in 0..self.classes.len() {
             self.work += cost;
-            let Some(operation) = self.unused(machine, &there, class) else {
+            let Some(operation) = self.unused(machine, &node, class) else {
                 continue;
             };
             let blind = machine.effect(operation) == Effect::Blind;
-            if blind && there.fresh {
+            if blind && node.fresh {
                 continue;
             }
-            let Some(leads) = machine.step(state, operation, now) else {
+            let Some(next_state) = machine.step(state, operation, now) else {
                 continue;
             };
-            if !blind && leads == state {
+            if !blind && next_state == state {
                 continue;
             }
-            let serves = machine.step(leads, last, now).is_some();
-            next.push((serves, OPEN, operation));
+            let enables_last = machine.step(next_state, last, now).is_some();
+            next.push((enables_last, OPEN, operation));
         }
-        let blind = if there.fresh { None } else { Some(&self.blind) };
+        let blind = if node.fresh { None } else { Some(&self.blind) };
         for set in blind.into_iter().chain([&self.dependent]) {
             let mut from = 0;
-            while let Some(other) = next_common(&there.configuration.undone, set, from) {
+            while let Some(other) = next_common(&node.configuration.undone, set, from) {
                 from = other + 1;
                 self.work += cost;
-                if other == spot || self.has_earlier_twin(machine, &there, other) {
+                if other == window_index || self.has_earlier_twin(machine, &node, other) {
                     continue;
                 }
                 let operation = self.window[other];
-                if let Some(leads) = machine.step(state, operation, now) {
-                    let serves = machine.step(leads, last, now).is_some();
-                    next.push((serves, self.steps[operation as usize].ret, operation));
+                if let Some(next_state) = machine.step(state, operation, now) {
+                    let enables_last = machine.step(next_state, last, now).is_some();
+                    next.push((enables_last, self.steps[operation as usize].ret, operation));
                 }
             }
         }
-        next.sort_by_key(|(serves, ret, operation)| {
-            (*serves, u32::MAX - ret, u32::MAX - operation)
+        next.sort_by_key(|(enables_last, ret, operation)| {
+            (*enables_last, u32::MAX - ret, u32::MAX - operation)
         });
-        self.above.push(there);
+        self.above.push(node);
         let depth = self.above.len();
         let fresh = self.above[depth - 1].fresh;
         self.pending.extend(next.iter().map(|next| Pending {
@@ -446,24 +446,23 @@ impl<'s, M: Mask> Depth<'s, M> {
 
     /// Returns the earliest unused indeterminate operation of a class. Returns `None` if it is not
     /// available, or if an interchangeable completed operation must be linearized anyway.
-    fn unused<K: Machine>(&self, machine: &K, there: &Waiting<M>, class: usize) -> Option<u32> {
+    fn unused<K: Machine>(&self, machine: &K, node: &Waiting<M>, class: usize) -> Option<u32> {
         let class = &self.classes[class];
-        let used = there.configuration.used;
+        let used = node.configuration.used;
         let first = if used == 0 {
             0
         } else {
             class.partition_point(|operation| self.used.has(used, *operation))
         };
         let operation = *class.get(first)?;
-        if self.steps[operation as usize].call > there.place || machine.idle(operation, there.place)
-        {
+        if self.steps[operation as usize].call > node.place || machine.idle(operation, node.place) {
             return None;
         }
         for set in [&self.blind, &self.dependent] {
             let mut from = 0;
-            while let Some(spot) = next_common(&there.configuration.undone, set, from) {
-                from = spot + 1;
-                if machine.alike(self.window[spot], operation) {
+            while let Some(window_index) = next_common(&node.configuration.undone, set, from) {
+                from = window_index + 1;
+                if machine.alike(self.window[window_index], operation) {
                     return None;
                 }
             }
@@ -472,16 +471,21 @@ impl<'s, M: Mask> Depth<'s, M> {
     }
 
     /// Returns whether an interchangeable pending operation with the same bits returns earlier.
-    fn has_earlier_twin<K: Machine>(&self, machine: &K, there: &Waiting<M>, spot: usize) -> bool {
-        let Configuration { done, undone, .. } = &there.configuration;
-        let operation = self.window[spot];
+    fn has_earlier_twin<K: Machine>(
+        &self,
+        machine: &K,
+        node: &Waiting<M>,
+        window_index: usize,
+    ) -> bool {
+        let Configuration { done, undone, .. } = &node.configuration;
+        let operation = self.window[window_index];
         for set in [&self.blind, &self.dependent] {
             let mut from = 0;
             while let Some(other) = next_common(undone, set, from) {
                 from = other + 1;
                 let twin = self.window[other];
                 if self.steps[twin as usize].ret < self.steps[operation as usize].ret
-                    && done.has(other) == done.has(spot)
+                    && done.has(other) == done.has(window_index)
                     && machine.alike(twin, operation)
                 {
                     return true;
@@ -491,17 +495,17 @@ impl<'s, M: Mask> Depth<'s, M> {
         false
     }
 
-    fn unseen(&mut self, there: &Waiting<M>) -> bool {
+    fn unseen(&mut self, node: &Waiting<M>) -> bool {
         let hash = mix(
-            there.configuration.hash(),
-            u64::from(there.place) * 2 + u64::from(there.fresh),
+            node.configuration.hash(),
+            u64::from(node.place) * 2 + u64::from(node.fresh),
         );
         let list = &self.seen_list;
         let same = |at: u32| {
             let seen = &list[at as usize];
-            seen.place == there.place
-                && seen.fresh == there.fresh
-                && seen.configuration.same(&there.configuration)
+            seen.place == node.place
+                && seen.fresh == node.fresh
+                && seen.configuration.same(&node.configuration)
         };
         if self.seen.find(hash, same).is_some() {
             return false;
@@ -509,7 +513,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         let number =
             u32::try_from(list.len()).expect("the budget ends long before 2^32 configurations");
         self.seen.insert(hash, number);
-        self.seen_list.push(there.clone());
+        self.seen_list.push(node.clone());
         true
     }
 
@@ -536,28 +540,28 @@ impl<'s, M: Mask> Depth<'s, M> {
         if self.steps[operation as usize].ret == OPEN {
             return;
         }
-        let spot = self.spots[operation as usize] as usize;
+        let window_index = self.spots[operation as usize] as usize;
         if event.is_multiple_of(2) != forwards {
-            self.window[spot] = OPEN;
+            self.window[window_index] = OPEN;
             for set in [
                 &mut self.readers,
                 &mut self.total,
                 &mut self.blind,
                 &mut self.dependent,
             ] {
-                set.remove(spot);
+                set.remove(window_index);
             }
             return;
         }
-        self.window[spot] = operation;
+        self.window[window_index] = operation;
         let effect = machine.effect(operation);
         match effect {
-            Effect::Read => self.readers.add(spot),
-            Effect::Blind => self.blind.add(spot),
-            Effect::Total | Effect::Partial => self.dependent.add(spot),
+            Effect::Read => self.readers.add(window_index),
+            Effect::Blind => self.blind.add(window_index),
+            Effect::Total | Effect::Partial => self.dependent.add(window_index),
         }
         if matches!(effect, Effect::Blind | Effect::Total) {
-            self.total.add(spot);
+            self.total.add(window_index);
         }
     }
 }

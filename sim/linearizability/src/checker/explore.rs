@@ -25,32 +25,33 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
     pub(super) fn expand(
         &mut self,
         last: u32,
-        spot: usize,
+        window_index: usize,
         until: u64,
     ) -> Result<Progress, Exhausted> {
-        let last_is_blind = self.blind.has(spot);
-        while let Some((here, fresh)) = self.stack.pop() {
+        let last_is_blind = self.blind.has(window_index);
+        while let Some((current, unobserved)) = self.stack.pop() {
             if self.work > self.budget.steps {
                 return Err(Exhausted::Steps);
             }
             if self.work > until {
-                self.stack.push((here, fresh));
+                self.stack.push((current, unobserved));
                 return Ok(Progress::Interrupted);
             }
             // Overwriting an unobserved state gives a configuration that is reached without it.
-            if !(fresh && last_is_blind)
-                && let Some((mut there, _)) = self.apply(&here, last, Candidate::Known(spot))
+            if !(unobserved && last_is_blind)
+                && let Some((mut successor, _)) =
+                    self.apply(&current, last, Candidate::Known(window_index))
             {
-                there.done.remove(spot);
-                there.undone.remove(spot);
-                self.next.push(there);
+                successor.done.remove(window_index);
+                successor.undone.remove(window_index);
+                self.next.push(successor);
             }
-            if !fresh {
-                self.try_known(&here, spot, Kind::Blind);
-                self.try_unknown(&here, spot, Kind::Blind);
+            if !unobserved {
+                self.try_known(&current, window_index, Kind::Blind);
+                self.try_unknown(&current, window_index, Kind::Blind);
             }
-            self.try_known(&here, spot, Kind::Dependent);
-            self.try_unknown(&here, spot, Kind::Dependent);
+            self.try_known(&current, window_index, Kind::Dependent);
+            self.try_unknown(&current, window_index, Kind::Dependent);
             if self.bytes() > self.budget.bytes {
                 return Err(Exhausted::Bytes);
             }
@@ -58,7 +59,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         Ok(Progress::Ended)
     }
 
-    fn try_known(&mut self, here: &Configuration<M>, last: usize, kind: Kind) {
+    fn try_known(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
         let mut from = 0;
         loop {
             let open = if kind == Kind::Blind {
@@ -68,29 +69,29 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             };
             // Free window indices and operations that are certainly linearized have no `undone`
             // bit.
-            let Some(spot) = next_common(&here.undone, open, from) else {
+            let Some(window_index) = next_common(&current.undone, open, from) else {
                 return;
             };
-            from = spot + 1;
-            if spot == last || self.has_earlier_twin(here, spot) {
+            from = window_index + 1;
+            if window_index == last || self.has_earlier_twin(current, window_index) {
                 continue;
             }
-            let hidden = self.total.has(spot);
+            let needs_observer = self.total.has(window_index);
             self.go(
-                here,
-                self.window[spot],
-                Candidate::Known(spot),
-                hidden,
+                current,
+                self.window[window_index],
+                Candidate::Known(window_index),
+                needs_observer,
                 last,
             );
         }
     }
 
     /// Returns whether an interchangeable pending operation with the same bits returns earlier.
-    fn has_earlier_twin(&self, here: &Configuration<M>, spot: usize) -> bool {
+    fn has_earlier_twin(&self, current: &Configuration<M>, window_index: usize) -> bool {
         let mut from = 0;
-        while let Some(twin) = next_common(&self.twins[spot], &here.undone, from) {
-            if here.done.has(twin) == here.done.has(spot) {
+        while let Some(twin) = next_common(&self.twins[window_index], &current.undone, from) {
+            if current.done.has(twin) == current.done.has(window_index) {
                 return true;
             }
             from = twin + 1;
@@ -98,23 +99,23 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         false
     }
 
-    fn try_unknown(&mut self, here: &Configuration<M>, last: usize, kind: Kind) {
+    fn try_unknown(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
         let count = self.unknown(kind).len();
         for at in 0..count {
             let operation = self.unknown(kind)[at];
             self.work += 1;
-            if self.used.has(here.used, operation) {
+            if self.used.has(current.used, operation) {
                 continue;
             }
             // Try the step first, because it is cheaper than `has_better`.
-            let leads = self.machine.step(here.state, operation, self.now);
-            if leads.is_none()
-                || kind == Kind::Dependent && leads == Some(here.state)
-                || self.has_better(here, operation, kind)
+            let next_state = self.machine.step(current.state, operation, self.now);
+            if next_state.is_none()
+                || kind == Kind::Dependent && next_state == Some(current.state)
+                || self.has_better(current, operation, kind)
             {
                 continue;
             }
-            self.go(here, operation, Candidate::Unknown, true, last);
+            self.go(current, operation, Candidate::Unknown, true, last);
         }
     }
 
@@ -128,9 +129,9 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
 
     /// Returns whether an interchangeable operation should be used instead of this indeterminate
     /// one: either a completed operation, which must be linearized anyway, or an earlier one.
-    fn has_better(&mut self, here: &Configuration<M>, operation: u32, kind: Kind) -> bool {
+    fn has_better(&mut self, current: &Configuration<M>, operation: u32, kind: Kind) -> bool {
         let older = self.older.get(&operation);
-        if older.is_some_and(|older| !self.used.has(here.used, *older)) {
+        if older.is_some_and(|older| !self.used.has(current.used, *older)) {
             return true;
         }
         self.work += compared(self.window.len());
@@ -140,11 +141,11 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             &self.dependent
         };
         let mut from = 0;
-        while let Some(spot) = next_common(&here.undone, open, from) {
-            if self.machine.alike(self.window[spot], operation) {
+        while let Some(window_index) = next_common(&current.undone, open, from) {
+            if self.machine.alike(self.window[window_index], operation) {
                 return true;
             }
-            from = spot + 1;
+            from = window_index + 1;
         }
         false
     }
@@ -153,24 +154,24 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
     /// step is useful only if another operation observes its effect.
     fn go(
         &mut self,
-        here: &Configuration<M>,
+        current: &Configuration<M>,
         operation: u32,
         candidate: Candidate,
-        hidden: bool,
+        needs_observer: bool,
         last: usize,
     ) {
-        let Some((mut there, served)) = self.apply(here, operation, candidate) else {
+        let Some((mut successor, observed)) = self.apply(current, operation, candidate) else {
             return;
         };
-        if self.readers.has(last) && there.done.has(last) {
-            there.done.remove(last);
-            there.undone.remove(last);
-            self.next.push(there);
+        if self.readers.has(last) && successor.done.has(last) {
+            successor.done.remove(last);
+            successor.undone.remove(last);
+            self.next.push(successor);
             return;
         }
-        let fresh = hidden && !served;
-        if self.unseen(&there, fresh) {
-            self.stack.push((there, fresh));
+        let unobserved = needs_observer && !observed;
+        if self.unseen(&successor, unobserved) {
+            self.stack.push((successor, unobserved));
         }
     }
 
@@ -178,33 +179,33 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
     /// the new state.
     fn apply(
         &mut self,
-        here: &Configuration<M>,
+        current: &Configuration<M>,
         operation: u32,
         candidate: Candidate,
     ) -> Option<(Configuration<M>, bool)> {
         self.work += 1;
-        let state = self.machine.step(here.state, operation, self.now)?;
-        let mut there = here.clone();
-        there.state = state;
+        let state = self.machine.step(current.state, operation, self.now)?;
+        let mut successor = current.clone();
+        successor.state = state;
         match candidate {
-            Candidate::Known(spot) => {
-                there.done.add(spot);
-                if !self.readers.has(spot) {
-                    there.undone.remove(spot);
+            Candidate::Known(window_index) => {
+                successor.done.add(window_index);
+                if !self.readers.has(window_index) {
+                    successor.undone.remove(window_index);
                 }
             }
-            Candidate::Unknown => there.used = self.used.with(here.used, operation),
+            Candidate::Unknown => successor.used = self.used.with(current.used, operation),
         }
         if let Some(path) = &mut self.path {
-            there.path = path.push(there.path, operation, self.now);
+            successor.path = path.push(successor.path, operation, self.now);
         }
         if self.machine.effect(operation) == Effect::Blind {
-            let undone = there.undone.clone();
-            there.done.add_common(&undone, &self.total);
+            let undone = successor.undone.clone();
+            successor.done.add_common(&undone, &self.total);
         }
-        let mut served = false;
+        let mut observed = false;
         let mut from = 0;
-        while let Some(reader) = self.readers.next(&there.done, from) {
+        while let Some(reader) = self.readers.next(&successor.done, from) {
             from = reader + 1;
             self.work += 1;
             if self
@@ -212,14 +213,14 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
                 .step(state, self.window[reader], self.now)
                 .is_some()
             {
-                there.done.add(reader);
-                served = true;
+                successor.done.add(reader);
+                observed = true;
                 if let Some(path) = &mut self.path {
-                    there.path = path.push(there.path, self.window[reader], self.now);
+                    successor.path = path.push(successor.path, self.window[reader], self.now);
                 }
             }
         }
-        Some((there, served))
+        Some((successor, observed))
     }
 }
 

@@ -69,13 +69,13 @@ fn check_in_detail(
     match data_type {
         DataType::Register | DataType::KeyValue | DataType::Mutex => {
             let report = check(history, budget);
-            let why = match report.verdict {
+            let explanation = match report.verdict {
                 Verdict::NotLinearizable { key } if detail == Detail::Explanation => {
                     explain(history, key, budget)
                 }
                 _ => None,
             };
-            (report, why)
+            (report, explanation)
         }
         DataType::Set => check_object(&Set, history, budget, detail),
         DataType::Queue => check_object(&Queue, history, budget, detail),
@@ -199,8 +199,8 @@ impl Object for Set {
     fn parts(&self, history: &History) -> Vec<u32> {
         let mut whole = vec![false; history.keys.len()];
         for operation in &history.operations {
-            let says = !matches!(operation.outcome, Outcome::Fail | Outcome::Unknown);
-            whole[operation.key as usize] |= operation.asked == Asked::Read && says;
+            let has_result = !matches!(operation.outcome, Outcome::Fail | Outcome::Unknown);
+            whole[operation.key as usize] |= operation.asked == Asked::Read && has_result;
         }
         let mut numbers = Numbers::default();
         let part = |operation: &Recorded| {
@@ -208,8 +208,8 @@ impl Object for Set {
                 Asked::Add(value) | Asked::Remove(value) | Asked::Contains(value) => value,
                 _ => ABSENT,
             };
-            let apart = !whole[operation.key as usize];
-            numbers.of((operation.key, if apart { value } else { ABSENT }))
+            let is_per_value = !whole[operation.key as usize];
+            numbers.of((operation.key, if is_per_value { value } else { ABSENT }))
         };
         history.operations.iter().map(part).collect()
     }
@@ -256,11 +256,11 @@ impl Object for MultiRegister {
 
     fn parts(&self, history: &History) -> Vec<u32> {
         // A union-find forest over the registers. Each entry is the register's parent.
-        let mut others: Vec<usize> = (0..history.values.len()).collect();
-        let root = |others: &mut Vec<usize>, mut at: usize| {
-            while others[at] != at {
-                others[at] = others[others[at]];
-                at = others[at];
+        let mut parents: Vec<usize> = (0..history.values.len()).collect();
+        let root = |parents: &mut Vec<usize>, mut at: usize| {
+            while parents[at] != at {
+                parents[at] = parents[parents[at]];
+                at = parents[at];
             }
             at
         };
@@ -270,17 +270,17 @@ impl Object for MultiRegister {
             let first = keys.first().map_or(0, |access| access.key().0 as usize);
             for access in keys {
                 let (one, other) = (
-                    root(&mut others, first),
-                    root(&mut others, access.key().0 as usize),
+                    root(&mut parents, first),
+                    root(&mut parents, access.key().0 as usize),
                 );
-                others[one] = other;
+                parents[one] = other;
             }
             firsts.push((operation.key, first));
         }
         let mut numbers = Numbers::default();
         firsts
             .into_iter()
-            .map(|(key, first)| numbers.of((key, root(&mut others, first))))
+            .map(|(key, first)| numbers.of((key, root(&mut parents, first))))
             .collect()
     }
 
@@ -535,18 +535,18 @@ fn check_object<S: Object>(
             part.judge(object, &part.line, given)
         }),
     };
-    let mut why = None;
+    let mut explanation = None;
     match &mut report.verdict {
         Verdict::Linearizable => {}
         Verdict::Unknown { key: at, .. } => *at = key(*at),
         Verdict::NotLinearizable { key: at } => {
             if detail == Detail::Explanation {
-                why = part(*at).explain(object, key(*at), found, budget);
+                explanation = part(*at).explain(object, key(*at), found, budget);
             }
             *at = key(*at);
         }
     }
-    (report, why)
+    (report, explanation)
 }
 
 #[cfg(test)]
@@ -563,18 +563,20 @@ mod tests {
         let all: Vec<usize> = (0..history.operations.len()).collect();
         let required = |at: usize| history.operations[at].ret != NEVER;
         let expected = small.has_order(&all, &required);
-        let (report, why) = check_model(history, model, Budget::default());
+        let (report, explanation) = check_model(history, model, Budget::default());
         let verdict = matches!(report.verdict, Verdict::Linearizable);
         prop_assert_eq!(verdict, expected, "{:?}", report);
-        prop_assert_eq!(why.is_some(), !expected);
-        let Some(why) = why else { return Ok(report) };
-        prop_assert!(why.searched);
-        let prefix: Vec<usize> = why.prefix.iter().map(|at| *at as usize).collect();
-        let returned = |at: usize| !why.open.iter().any(|open| *open as usize == at);
-        prop_assert!(!small.has_order(&prefix, &returned), "{:?}", why);
-        let before = |at: usize| returned(at) && at != why.operation as usize;
+        prop_assert_eq!(explanation.is_some(), !expected);
+        let Some(explanation) = explanation else {
+            return Ok(report);
+        };
+        prop_assert!(explanation.searched);
+        let prefix: Vec<usize> = explanation.prefix.iter().map(|at| *at as usize).collect();
+        let returned = |at: usize| !explanation.open.iter().any(|open| *open as usize == at);
+        prop_assert!(!small.has_order(&prefix, &returned), "{:?}", explanation);
+        let before = |at: usize| returned(at) && at != explanation.operation as usize;
         let earlier = small.before(&before);
-        prop_assert!(earlier.has_order(&prefix, &before), "{:?}", why);
+        prop_assert!(earlier.has_order(&prefix, &before), "{:?}", explanation);
         Ok(report)
     }
 

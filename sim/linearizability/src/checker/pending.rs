@@ -135,19 +135,19 @@ fn trail(values: u32, swaps: u32, seed: u64) -> History {
         .collect();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut edges = Vec::new();
-    let mut here = vals[0];
+    let mut current = vals[0];
     while edges.len() < swaps as usize {
         let open: Vec<Val> = vals
             .iter()
             .copied()
-            .filter(|there| *there != here && !edges.contains(&(here, *there)))
+            .filter(|next| *next != current && !edges.contains(&(current, *next)))
             .collect();
         let Some(bound) = u32::try_from(open.len()).ok().filter(|open| *open > 0) else {
             break;
         };
-        let there = open[(rng.next_u32() % bound) as usize];
-        edges.push((here, there));
-        here = there;
+        let next = open[(rng.next_u32() % bound) as usize];
+        edges.push((current, next));
+        current = next;
     }
     let mut operations: Vec<(Asked, Outcome)> = edges
         .iter()
@@ -164,7 +164,7 @@ fn trail(values: u32, swaps: u32, seed: u64) -> History {
     for (at, (asked, outcome)) in (2u64..).zip(operations) {
         push(&mut history, asked, outcome, (at, behind - at));
     }
-    let end = Outcome::Ok(here);
+    let end = Outcome::Ok(current);
     push(&mut history, Asked::Read, end, (behind, behind + 1));
     history.values.seal();
     history

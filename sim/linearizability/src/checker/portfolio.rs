@@ -64,15 +64,15 @@ fn turns<K: Machine, M: Mask>(
     let mut depth: Option<Depth<'_, M>> = None;
     let mut exhausted = [None; 2];
     loop {
-        let worked = depth.as_ref().map_or(0, Depth::work);
-        let taken = depth.as_ref().map_or(0, Depth::bytes);
+        let depth_steps = depth.as_ref().map_or(0, Depth::work);
+        let depth_bytes = depth.as_ref().map_or(0, Depth::bytes);
         if exhausted[0].is_none() {
             breadth.budget = Budget {
-                steps: budget.steps.saturating_sub(worked),
-                bytes: budget.bytes.saturating_sub(taken),
+                steps: budget.steps.saturating_sub(depth_steps),
+                bytes: budget.bytes.saturating_sub(depth_bytes),
             };
-            let turn = TURN.max(breadth.work / 4);
-            match breadth.advance(breadth.work + turn) {
+            let slice = TURN.max(breadth.work / 4);
+            match breadth.advance(breadth.work + slice) {
                 Some(Ending::Exhausted(reason)) => {
                     breadth.forget_everything();
                     exhausted[0] = Some(reason);
@@ -81,7 +81,7 @@ fn turns<K: Machine, M: Mask>(
                     return Searched {
                         ending,
                         part: Part::Breadth,
-                        steps: breadth.work + worked,
+                        steps: breadth.work + depth_steps,
                     };
                 }
                 None => {}
@@ -92,8 +92,8 @@ fn turns<K: Machine, M: Mask>(
         }
         if exhausted[1].is_none() {
             // The searches share the machine, so count its memory only once.
-            let others = breadth.bytes() - breadth.machine.bytes();
-            let left = budget.bytes.saturating_sub(others);
+            let breadth_bytes = breadth.bytes() - breadth.machine.bytes();
+            let left = budget.bytes.saturating_sub(breadth_bytes);
             let depth = depth.get_or_insert_with(|| {
                 Depth::new(breadth.machine, line, places, Remember::Verdict, budget)
             });

@@ -51,7 +51,7 @@ impl<'a> RegisterMachine<'a> {
     /// Creates the machine for `partition`.
     #[must_use]
     pub fn new(partition: &'a Partition<'a>) -> Self {
-        let mut asked = vec![0; partition.vals.len()];
+        let mut observed_until = vec![0; partition.vals.len()];
         let mut differs = false;
         for step in &partition.steps {
             let value = match step.what {
@@ -65,7 +65,7 @@ impl<'a> RegisterMachine<'a> {
                 }
                 What::Write(_) | What::Append(_) => continue,
             };
-            let until = &mut asked[value.0 as usize];
+            let until = &mut observed_until[value.0 as usize];
             *until = step.ret.saturating_add(1).max(*until);
         }
         if !partition.appends {
@@ -73,13 +73,17 @@ impl<'a> RegisterMachine<'a> {
             return Self {
                 operations,
                 initial: partition.initial.0,
-                death: asked,
+                death: observed_until,
                 differs,
                 endings: None,
             };
         }
-        let mut endings = Endings::new(partition, &asked);
-        let mut death = vec![endings.longest(0, endings.sorted.len()).max(asked[0])];
+        let mut endings = Endings::new(partition, &observed_until);
+        let mut death = vec![
+            endings
+                .longest(0, endings.sorted.len())
+                .max(observed_until[0]),
+        ];
         let mut state = |value: Val| {
             Val(if value == ABSENT {
                 0
@@ -159,13 +163,13 @@ impl Machine for RegisterMachine<'_> {
     }
 
     fn idle(&self, operation: u32, now: u32) -> bool {
-        let leaves = match self.operations.what(operation) {
+        let written = match self.operations.what(operation) {
             What::Write(value) | What::Cas { new: value, .. } => value.0,
             What::Append(_) => return false,
             What::Read(_) | What::Differs(_) => return true,
         };
         // Writing a dead value can only help a `Differs` operation.
-        !self.differs && self.alive(leaves, now) == DEAD
+        !self.differs && self.alive(written, now) == DEAD
     }
 
     fn worst(&self) -> Option<u32> {
@@ -202,8 +206,10 @@ struct Row {
 }
 
 impl<'a> Endings<'a> {
-    fn new(partition: &Partition<'a>, asked: &[u32]) -> Self {
-        let mut order: Vec<usize> = (1..asked.len()).filter(|at| asked[*at] > 0).collect();
+    fn new(partition: &Partition<'a>, observed_until: &[u32]) -> Self {
+        let mut order: Vec<usize> = (1..observed_until.len())
+            .filter(|at| observed_until[*at] > 0)
+            .collect();
         let all: Vec<&[u8]> = partition
             .vals
             .iter()
@@ -212,7 +218,7 @@ impl<'a> Endings<'a> {
         order.sort_unstable_by_key(|at| all[*at]);
         let mut until = vec![0; order.len() * 2];
         for (at, value) in order.iter().enumerate() {
-            until[order.len() + at] = asked[*value];
+            until[order.len() + at] = observed_until[*value];
         }
         for at in (1..order.len()).rev() {
             until[at] = until[at * 2].max(until[at * 2 + 1]);

@@ -94,9 +94,9 @@ pub fn repair<K: Machine>(
         budget,
     };
     // A stack of prefixes, each with the operation to append next.
-    let mut ways = vec![(empty, None)];
+    let mut branches = vec![(empty, None)];
     let mut seen = BTreeSet::new();
-    while let Some((mut prefix, next)) = ways.pop()
+    while let Some((mut prefix, next)) = branches.pop()
         && repair.is_in_budget()
     {
         if next.is_some_and(|next| !repair.take(&mut prefix, next)) {
@@ -110,7 +110,7 @@ pub fn repair<K: Machine>(
         // A legal read can be taken at once, because it rules out no other order.
         if let Some(&read) = open.iter().find(|open| repair.reads(&prefix, **open)) {
             repair.spent += open.len() as u64;
-            ways.push((prefix, Some(read)));
+            branches.push((prefix, Some(read)));
             continue;
         }
         // Without unplaced completed operations the repair never branches, so skip the memoisation.
@@ -122,10 +122,10 @@ pub fn repair<K: Machine>(
             repair.spent += open.len() as u64 + 1;
             repair.bytes += (open.len() + 2) * (size_of::<Prefix>() + size_of_val(&open[..]));
         }
-        let of_the_log =
+        let next_in_log =
             (order.get(*placed)).filter(|next| steps[**next as usize].call < prefix.due);
-        let nexts = open.iter().rev().chain(of_the_log);
-        ways.extend(nexts.map(|next| (prefix.clone(), Some(*next))));
+        let nexts = open.iter().rev().chain(next_in_log);
+        branches.extend(nexts.map(|next| (prefix.clone(), Some(*next))));
     }
     (None, repair.spent)
 }
@@ -201,8 +201,8 @@ impl<K: Machine> Repair<'_, K> {
                     && reached.insert(next)
                 {
                     let longer = [&chain[..], &[*unknown]].concat();
-                    if let Some(behind) = self.machine.step(next, operation, prefix.now) {
-                        return Some((longer, behind));
+                    if let Some(final_state) = self.machine.step(next, operation, prefix.now) {
+                        return Some((longer, final_state));
                     }
                     chains.push_back((longer, next));
                 }

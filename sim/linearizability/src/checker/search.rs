@@ -249,12 +249,12 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
                     continue;
                 }
             }
-            let spot = self
+            let window_index = self
                 .window
                 .iter()
                 .position(|open| *open == operation)
                 .expect("an operation is called before it returns");
-            match self.on_return(operation, spot, until) {
+            match self.on_return(operation, window_index, until) {
                 Ok(Progress::Ended) => {}
                 Ok(Progress::Interrupted) => return None,
                 Err(reason) => return Some(Ending::Exhausted(reason)),
@@ -274,7 +274,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
                 });
             }
             std::mem::swap(&mut self.configurations, &mut self.next);
-            self.release(spot);
+            self.release(window_index);
             self.at += 1;
             if self.work >= until {
                 return None;
@@ -301,27 +301,27 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             unknown.push(operation);
             return;
         }
-        let spot = self.free.pop().unwrap_or_else(|| {
+        let window_index = self.free.pop().unwrap_or_else(|| {
             self.window.push(OPEN);
             self.twins.push(M::empty(self.places));
             self.window.len() - 1
         });
-        self.window[spot] = operation;
+        self.window[window_index] = operation;
         if effect == Effect::Read {
-            self.readers.add(spot);
+            self.readers.add(window_index);
         } else {
-            self.meet_twins(operation, spot);
+            self.meet_twins(operation, window_index);
             if effect == Effect::Blind {
-                self.blind.add(spot);
+                self.blind.add(window_index);
             } else {
-                self.dependent.add(spot);
+                self.dependent.add(window_index);
             }
             if effect != Effect::Partial {
-                self.total.add(spot);
+                self.total.add(window_index);
             }
         }
         for at in 0..self.configurations.len() {
-            self.configurations[at].undone.add(spot);
+            self.configurations[at].undone.add(window_index);
             if effect == Effect::Read
                 && self
                     .machine
@@ -329,7 +329,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
                     .is_some()
             {
                 let configuration = &mut self.configurations[at];
-                configuration.done.add(spot);
+                configuration.done.add(window_index);
                 if let Some(path) = &mut self.path {
                     configuration.path = path.push(configuration.path, operation, self.now);
                 }
@@ -337,21 +337,21 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         }
     }
 
-    fn meet_twins(&mut self, operation: u32, spot: usize) {
+    fn meet_twins(&mut self, operation: u32, window_index: usize) {
         self.work += compared(self.window.len());
         let mut twins = M::empty(self.places);
         for other in 0..self.window.len() {
             let open = self.window[other];
-            if open == OPEN || other == spot || !self.machine.alike(open, operation) {
+            if open == OPEN || other == window_index || !self.machine.alike(open, operation) {
                 continue;
             }
             if self.steps[open as usize].ret < self.steps[operation as usize].ret {
                 twins.add(other);
             } else {
-                self.twins[other].add(spot);
+                self.twins[other].add(window_index);
             }
         }
-        self.twins[spot] = twins;
+        self.twins[window_index] = twins;
     }
 
     /// Frees the memory of the search, which must not be advanced afterwards.
@@ -371,7 +371,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     fn on_return(
         &mut self,
         operation: u32,
-        spot: usize,
+        window_index: usize,
         until: u64,
     ) -> Result<Progress, Exhausted> {
         let mut at = self.returning.unwrap_or_else(|| {
@@ -380,9 +380,9 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             self.seen_list.clear();
             0
         });
-        let reads = self.readers.has(spot);
+        let reads = self.readers.has(window_index);
         loop {
-            if self.expand(operation, spot, until)? == Progress::Interrupted {
+            if self.expand(operation, window_index, until)? == Progress::Interrupted {
                 self.returning = Some(at);
                 return Ok(Progress::Interrupted);
             }
@@ -392,14 +392,14 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             at += 1;
             let mut start = configuration.clone();
             start.state = self.machine.settle(start.state, self.now);
-            if start.done.has(spot) {
+            if start.done.has(window_index) {
                 let mut kept = start.clone();
-                kept.done.remove(spot);
-                kept.undone.remove(spot);
+                kept.done.remove(window_index);
+                kept.undone.remove(window_index);
                 self.next.push(kept);
             }
-            if start.undone.has(spot)
-                && !(reads && start.done.has(spot))
+            if start.undone.has(window_index)
+                && !(reads && start.done.has(window_index))
                 && self.unseen(&start, false)
             {
                 self.stack.push((start, false));
@@ -434,19 +434,19 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             + self.machine.bytes()
     }
 
-    fn release(&mut self, spot: usize) {
-        self.window[spot] = OPEN;
-        self.free.push(spot);
+    fn release(&mut self, window_index: usize) {
+        self.window[window_index] = OPEN;
+        self.free.push(window_index);
         for set in [
             &mut self.readers,
             &mut self.total,
             &mut self.blind,
             &mut self.dependent,
         ] {
-            set.remove(spot);
+            set.remove(window_index);
         }
         for twins in &mut self.twins {
-            twins.remove(spot);
+            twins.remove(window_index);
         }
         if self.used.crowded()
             || self.unknown_blind.len() + self.unknown_dependent.len() > self.unknown_limit
@@ -460,24 +460,26 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     /// matter.
     pub(super) fn forget(&mut self) {
         let (machine, now) = (&*self.machine, self.now);
-        let everywhere = self.used.common(
+        let used_by_all = self.used.common(
             self.configurations
                 .iter()
                 .map(|configuration| configuration.used),
         );
-        let gone = |operation: u32| {
-            machine.idle(operation, now) || everywhere.binary_search(&operation).is_ok()
+        let is_obsolete = |operation: u32| {
+            machine.idle(operation, now) || used_by_all.binary_search(&operation).is_ok()
         };
         let sets = &mut self.used;
         let mut kept = sets.rebuilt();
         for configuration in &mut self.configurations {
-            configuration.used = kept.without(sets.get(configuration.used), gone);
+            configuration.used = kept.without(sets.get(configuration.used), is_obsolete);
         }
         *sets = kept;
-        self.unknown_blind.retain(|operation| !gone(*operation));
-        self.unknown_dependent.retain(|operation| !gone(*operation));
+        self.unknown_blind
+            .retain(|operation| !is_obsolete(*operation));
+        self.unknown_dependent
+            .retain(|operation| !is_obsolete(*operation));
         self.older
-            .retain(|operation, older| !gone(*operation) && !gone(*older));
+            .retain(|operation, older| !is_obsolete(*operation) && !is_obsolete(*older));
     }
 
     /// Drops each configuration whose continuations are all allowed by another configuration.
@@ -537,13 +539,13 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     }
 
     /// Marks a configuration as visited for the current return, and returns whether it was new.
-    pub(super) fn unseen(&mut self, configuration: &Configuration<M>, fresh: bool) -> bool {
-        let hash = mix(configuration.hash(), u64::from(fresh));
+    pub(super) fn unseen(&mut self, configuration: &Configuration<M>, unobserved: bool) -> bool {
+        let hash = mix(configuration.hash(), u64::from(unobserved));
         let list = &self.seen_list;
         if self
             .seen
             .find(hash, |at| {
-                list[at as usize].1 == fresh && list[at as usize].0.same(configuration)
+                list[at as usize].1 == unobserved && list[at as usize].0.same(configuration)
             })
             .is_some()
         {
@@ -554,7 +556,7 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             u32::try_from(self.seen_list.len())
                 .expect("the budget of configurations is far below 2^32"),
         );
-        self.seen_list.push((configuration.clone(), fresh));
+        self.seen_list.push((configuration.clone(), unobserved));
         true
     }
 }

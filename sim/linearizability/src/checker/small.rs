@@ -22,7 +22,7 @@ pub struct Drawn {
     pub wrong: bool,
 }
 
-pub fn drawn(most: usize) -> impl Strategy<Value = Vec<Drawn>> {
+pub fn drawn(max_operations: usize) -> impl Strategy<Value = Vec<Drawn>> {
     let one = (
         0..14u8,
         0..6u8,
@@ -45,7 +45,7 @@ pub fn drawn(most: usize) -> impl Strategy<Value = Vec<Drawn>> {
             wrong,
         },
     );
-    prop::collection::vec(one, 3..=most)
+    prop::collection::vec(one, 3..=max_operations)
 }
 
 /// The kind of history to generate.
@@ -67,7 +67,7 @@ pub struct Small {
     pub values: Values,
 }
 
-pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
+pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
     let mut values = Values::default();
     for text in ["a", "b", "ab", "aa", "ba", "aba", ""] {
         values.text(text.as_bytes());
@@ -145,7 +145,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
         } else {
             Val(u32::from(draw.value) % few)
         };
-        let wrong = draw.wrong || !honest;
+        let wrong = draw.wrong || !mostly_correct;
         let unknown = draw.unknown && !matches!(operation.what, What::Read(_) | What::Differs(_));
         if let What::Append(tail) = operation.what {
             piece = Some(tail);

@@ -193,7 +193,7 @@ fn run(state: &mut State, asked: Asked, history: &History) {
 
 /// Returns the result of an operation in `state`. With `reports_change`, an add or remove reports
 /// whether it changed the set.
-fn answer(state: &State, asked: Asked, tells: bool, history: &mut History) -> Outcome {
+fn answer(state: &State, asked: Asked, reports_change: bool, history: &mut History) -> Outcome {
     let [no, yes] =
         ["false", "true"].map(|truth| history.values.intern(Form::Other, truth.as_bytes()));
     let truth = |truth: bool| Outcome::Ok(if truth { yes } else { no });
@@ -206,8 +206,8 @@ fn answer(state: &State, asked: Asked, tells: bool, history: &mut History) -> Ou
             Outcome::Ok(history.values.list(&members))
         }
         (State::Set(set), Asked::Contains(value)) => truth(set.contains(&value)),
-        (State::Set(set), Asked::Add(value)) if tells => truth(!set.contains(&value)),
-        (State::Set(set), Asked::Remove(value)) if tells => truth(set.contains(&value)),
+        (State::Set(set), Asked::Add(value)) if reports_change => truth(!set.contains(&value)),
+        (State::Set(set), Asked::Remove(value)) if reports_change => truth(set.contains(&value)),
         (State::Registers(registers), Asked::Txn(transaction)) => {
             let [read, write] = ["read", "write"].map(|name| history.values.text(name.as_bytes()));
             let mut registers = registers.clone();

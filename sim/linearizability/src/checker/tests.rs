@@ -68,7 +68,7 @@ fn is_linearizable(partition: &Partition<'_>) -> bool {
 
 /// The register as a user-defined specification, with or without [`Effect`] guarantees.
 struct Plain {
-    promises: bool,
+    gives_guarantees: bool,
 }
 
 #[derive(PartialEq, Debug)]
@@ -105,7 +105,7 @@ impl Spec for Plain {
 
     fn effect(&self, operation: &Bytes) -> Effect {
         match operation.what {
-            _ if !self.promises => Effect::Partial,
+            _ if !self.gives_guarantees => Effect::Partial,
             What::Read(_) | What::Differs(_) => Effect::Read,
             What::Write(_) => Effect::Blind,
             What::Append(_) => Effect::Total,
@@ -180,11 +180,16 @@ struct Seen {
     refuted: u32,
 }
 
-fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(), TestCaseError> {
-    let Small { operations, values } = small(drawn, shape, honest);
+fn check_all_algorithms(
+    drawn: &[Drawn],
+    shape: Shape,
+    mostly_correct: bool,
+    seen: &mut Seen,
+) -> Result<(), TestCaseError> {
+    let Small { operations, values } = small(drawn, shape, mostly_correct);
     let mut found = Vec::new();
-    let truth = brute_force(&operations, &mut values.clone(), ABSENT, &mut found);
-    *(if truth {
+    let expected_verdict = brute_force(&operations, &mut values.clone(), ABSENT, &mut found);
+    *(if expected_verdict {
         &mut seen.linearizable
     } else {
         &mut seen.not
@@ -207,7 +212,10 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     for ending in endings {
         match ending {
             Ending::Linearizable { order } => {
-                prop_assert!(truth, "a search accepted a non-linearizable history");
+                prop_assert!(
+                    expected_verdict,
+                    "a search accepted a non-linearizable history"
+                );
                 prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
             }
             Ending::Stuck {
@@ -215,7 +223,10 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
                 place,
                 order,
             } => {
-                prop_assert!(!truth, "a search rejected a linearizable history");
+                prop_assert!(
+                    !expected_verdict,
+                    "a search rejected a linearizable history"
+                );
                 prop_assert_eq!(steps[operation as usize].ret, place);
                 prop_assert!(
                     is_linearizable(&partition.prefix(place as usize)),
@@ -238,12 +249,12 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     }
     prop_assert_eq!(
         plain(&mut ExactMachine::new(&partition), steps, budget),
-        Ok(truth)
+        Ok(expected_verdict)
     );
 
     // Both searches with a user-defined specification, without and with guarantees.
-    for promises in [false, true] {
-        let (spec, operations) = (Plain { promises }, in_bytes(&partition));
+    for gives_guarantees in [false, true] {
+        let (spec, operations) = (Plain { gives_guarantees }, in_bytes(&partition));
         let mut machine = Interned::new(&spec, operations.iter().collect());
         for found in [
             search(&mut machine, steps, events, Remember::Verdict, budget),
@@ -251,10 +262,10 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         ] {
             prop_assert_eq!(
                 matches!(found, Ending::Linearizable { .. }),
-                truth,
+                expected_verdict,
                 "{:?} with guarantees: {}",
                 found,
-                promises
+                gives_guarantees
             );
         }
     }
@@ -263,13 +274,16 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     let by_zones = zones(&partition);
     match &by_zones {
         Zones::Order(order) => {
-            prop_assert!(truth, "zones accepted a non-linearizable history");
+            prop_assert!(
+                expected_verdict,
+                "zones accepted a non-linearizable history"
+            );
             prop_assert_eq!(replay(&mut machine, steps, order), Ok(()));
             seen.zones[0] += 1;
         }
         Zones::Contradiction(contradiction) => {
             prop_assert!(
-                !truth,
+                !expected_verdict,
                 "zones reported {:?} in a linearizable history",
                 contradiction
             );
@@ -289,7 +303,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     // Zones restricted to the values that are written once.
     if let Some(contradiction) = refuted(&partition) {
         prop_assert!(
-            !truth,
+            !expected_verdict,
             "a restriction reported {:?} in a linearizable history",
             contradiction
         );
@@ -304,18 +318,21 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
             .position(|at| operations[*at].id == id)
             .map(|at| Place::new(at as u64 / 2, (at % 2) as u16))
     };
-    if truth {
+    if expected_verdict {
         let order = log_order(steps, &place_of);
         prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
     }
     let drawn_place = |id: u32| Some(Place::new(drawn[id as usize].point.into(), 0));
     if replay(&mut machine, steps, &log_order(steps, &drawn_place)).is_ok() {
-        prop_assert!(truth, "replay accepted a non-linearizable history");
+        prop_assert!(
+            expected_verdict,
+            "replay accepted a non-linearizable history"
+        );
         seen.witness += 1;
     }
 
     // Without indeterminate operations, repair always places the operations that lack a position.
-    if truth && steps.iter().all(|step| step.ret != OPEN) {
+    if expected_verdict && steps.iter().all(|step| step.ret != OPEN) {
         let some = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
         let (repaired, _) = repair(&mut machine, steps, &some, Budget::default());
         let replayed = repaired.map(|order| replay(&mut machine, steps, &order));
@@ -327,7 +344,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         let report = replayed(&history, Online::new()).verdict(Budget::default());
         prop_assert_eq!(
             report.verdict == Verdict::Linearizable,
-            truth,
+            expected_verdict,
             "{:?} from the online recorder",
             report
         );
@@ -341,7 +358,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
             judged.answer == Answer::Linearizable,
             judged.method == Method::Witness
         ),
-        (truth, truth)
+        (expected_verdict, expected_verdict)
     );
     let some = |id| drawn_place(id).filter(|_| id % 3 != 1);
     let is_known = |id| (operations.iter()).any(|one| one.id == id && one.ret != NEVER);
@@ -353,10 +370,10 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     for places in wrong.map(Some).into_iter().chain([None]) {
         prop_assert_eq!(
             judge(&partition, places, Budget::default()).answer == Answer::Linearizable,
-            truth
+            expected_verdict
         );
     }
-    from_elsewhere(
+    check_with_initial_value(
         &operations,
         &values,
         if drawn.len().is_multiple_of(2) {
@@ -368,14 +385,14 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
 }
 
 /// Checks the same operations on a register with a non-nil initial value.
-fn from_elsewhere(
+fn check_with_initial_value(
     operations: &[Timed],
     values: &Values,
     initial: &str,
 ) -> Result<(), TestCaseError> {
     // Every small history has already interned this value.
     let initial = values.clone().text(initial.as_bytes());
-    let truth = brute_force(operations, &mut values.clone(), initial, &mut Vec::new());
+    let expected_verdict = brute_force(operations, &mut values.clone(), initial, &mut Vec::new());
     let partition = Partition::new(
         operations.iter().copied(),
         initial,
@@ -392,13 +409,16 @@ fn from_elsewhere(
     );
     prop_assert_eq!(
         matches!(found, Ending::Linearizable { .. }),
-        truth,
+        expected_verdict,
         "{:?} with an initial value",
         found
     );
     match zones(&partition) {
         Zones::Order(order) => {
-            prop_assert!(truth, "zones accepted a non-linearizable history");
+            prop_assert!(
+                expected_verdict,
+                "zones accepted a non-linearizable history"
+            );
             prop_assert_eq!(
                 replay(&mut RegisterMachine::new(&partition), steps, &order),
                 Ok(())
@@ -406,7 +426,7 @@ fn from_elsewhere(
         }
         Zones::Contradiction(contradiction) => {
             prop_assert!(
-                !truth,
+                !expected_verdict,
                 "zones reported {:?} in a linearizable history",
                 contradiction
             );
@@ -421,7 +441,7 @@ fn from_elsewhere(
         Zones::Inapplicable => {}
     }
     prop_assert!(
-        !truth || refuted(&partition).is_none(),
+        !expected_verdict || refuted(&partition).is_none(),
         "with an initial value"
     );
     let by_return = |id| {
@@ -431,7 +451,7 @@ fn from_elsewhere(
     let answer = judge(&partition, Some(&by_return), Budget::default()).answer;
     prop_assert_eq!(
         answer == Answer::Linearizable,
-        truth,
+        expected_verdict,
         "with an initial value"
     );
     Ok(())
@@ -452,15 +472,15 @@ fn read_is_ordered_after_the_write_at_the_same_log_position() {
     );
 }
 
-fn against_brute_force(shape: Shape, cases: u32, most: usize) -> Seen {
+fn against_brute_force(shape: Shape, cases: u32, max_operations: usize) -> Seen {
     let seen = RefCell::new(Seen::default());
-    for honest in [true, false] {
+    for mostly_correct in [true, false] {
         let mut runner = TestRunner::new(Config {
             failure_persistence: None,
             ..Config::with_cases(cases / 2)
         });
-        let tried = runner.run(&drawn(most), |drawn| {
-            one(&drawn, shape, honest, &mut seen.borrow_mut())
+        let tried = runner.run(&drawn(max_operations), |drawn| {
+            check_all_algorithms(&drawn, shape, mostly_correct, &mut seen.borrow_mut())
         });
         if let Err(error) = tried {
             panic!("{shape:?}: {error}");
@@ -540,7 +560,7 @@ fn machines_and_zones_agree_on_larger_histories() {
         }
         let partition = ByKey::new(&history).partition(&history, 0, &mut Renumber::default());
         let Partition { steps, events, .. } = &partition;
-        let knowing = search(
+        let look_ahead = search(
             &mut RegisterMachine::new(&partition),
             steps,
             events,
@@ -554,7 +574,7 @@ fn machines_and_zones_agree_on_larger_histories() {
             Remember::Verdict,
             Budget::default(),
         );
-        assert_eq!(knowing, exact, "seed {seed}");
+        assert_eq!(look_ahead, exact, "seed {seed}");
         let deep = depth_first(
             &mut RegisterMachine::new(&partition),
             steps,
@@ -568,26 +588,26 @@ fn machines_and_zones_agree_on_larger_histories() {
             Budget::default(),
         );
         for ending in [&deep, &shared.ending] {
-            match (ending, &knowing) {
+            match (ending, &look_ahead) {
                 (
                     Ending::Stuck {
                         operation, place, ..
                     },
                     Ending::Stuck {
                         operation: same,
-                        place: there,
+                        place: same_place,
                         ..
                     },
-                ) => assert_eq!((operation, place), (same, there), "seed {seed}"),
+                ) => assert_eq!((operation, place), (same, same_place), "seed {seed}"),
                 (Ending::Linearizable { .. }, Ending::Linearizable { .. }) => {}
-                _ => panic!("seed {seed}: {ending:?} and {knowing:?}"),
+                _ => panic!("seed {seed}: {ending:?} and {look_ahead:?}"),
             }
         }
         if let Ending::Linearizable { order } = &deep {
             let replayed = replay(&mut RegisterMachine::new(&partition), steps, order);
             assert_eq!(replayed, Ok(()), "seed {seed}");
         }
-        let linearizable = matches!(knowing, Ending::Linearizable { .. });
+        let linearizable = matches!(look_ahead, Ending::Linearizable { .. });
         match zones(&partition) {
             Zones::Order(_) => assert!(linearizable, "seed {seed}"),
             Zones::Contradiction(contradiction) => {

@@ -159,9 +159,9 @@ mod tests {
     use crate::history::values::{ABSENT, Val};
 
     /// A process, its call and return times, the function, the argument and the result.
-    type Did<'a> = (u32, [u64; 2], &'a str, &'a str, &'a str);
+    type ProcessOperation<'a> = (u32, [u64; 2], &'a str, &'a str, &'a str);
 
-    fn linearizable(model: Model, all: &[Did<'_>]) -> bool {
+    fn linearizable(model: Model, all: &[ProcessOperation<'_>]) -> bool {
         let mut lines = String::new();
         for (process, [call, ret], f, asked, answered) in all {
             for (kind, value, time) in [("invoke", asked, call), ("ok", answered, ret)] {
@@ -218,7 +218,7 @@ mod tests {
 
     /// Assigns the operations to three clients that often call at the time of their last return.
     /// After an indeterminate operation, a client continues as a new process.
-    fn by_three(drawn: &[Drawn]) -> (Vec<Drawn>, Vec<u32>) {
+    fn assign_to_three_clients(drawn: &[Drawn]) -> (Vec<Drawn>, Vec<u32>) {
         let mut processes = [(0, 0), (0, 1), (0, 2)];
         let mut fresh = 3;
         let moved = |draw: &Drawn| {
@@ -280,7 +280,7 @@ mod tests {
                 ..Config::with_cases(10_000)
             });
             let tried = runner.run(&drawn(8), |drawn| {
-                let (drawn, processes) = by_three(&drawn);
+                let (drawn, processes) = assign_to_three_clients(&drawn);
                 let small = small(&drawn, shape, true);
                 let Some(mut history) = recorded(&small.operations, &small.values) else {
                     return Ok(());

@@ -47,17 +47,17 @@ pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Opt
     for (number, operation) in (0u32..).zip(&history.operations) {
         used.clear();
         uses(operation, &mut used);
-        let mut asks = false;
+        let mut observes = false;
         for one in &used {
             match *one {
                 Use::Makes(place, value) => {
                     let made = made.entry((operation.key, place, value)).or_default();
                     made.calls.push(operation.call);
                 }
-                Use::Finds(..) | Use::Takes(..) | Use::Denies(..) => asks = true,
+                Use::Finds(..) | Use::Takes(..) | Use::Denies(..) => observes = true,
             }
         }
-        if asks && operation.outcome != Outcome::Unknown {
+        if observes && operation.outcome != Outcome::Unknown {
             returned.push((operation.ret, operation.call, number));
         }
     }
@@ -123,25 +123,25 @@ mod tests {
 
     /// Runs `others` sequentially while the `pending` operations never return. Returns the text of
     /// the contradiction, which must concern the last operation.
-    fn said(model: Model, pending: &[&str], others: &[[&str; 2]]) -> Option<String> {
+    fn contradiction_text(model: Model, pending: &[&str], others: &[[&str; 2]]) -> Option<String> {
         let mut lines = String::new();
-        let mut event = |process: usize, kind: &str, what: &str| {
-            lines += &format!("{{:process {process}, :type :{kind}, {what}}}\n");
+        let mut event = |process: usize, kind: &str, fields: &str| {
+            lines += &format!("{{:process {process}, :type :{kind}, {fields}}}\n");
         };
-        for (process, what) in pending.iter().enumerate() {
-            event(process, "invoke", what);
+        for (process, fields) in pending.iter().enumerate() {
+            event(process, "invoke", fields);
         }
         for [call, ret] in others {
             event(pending.len(), "invoke", call);
             event(pending.len(), "ok", ret);
         }
         let history = read(lines.as_bytes(), Format::Jepsen, model).expect("a history");
-        let (report, why) = check_model(&history, model, BUDGET);
+        let (report, explanation) = check_model(&history, model, BUDGET);
         let Verdict::NotLinearizable { .. } = report.verdict else {
-            assert_eq!(why, None);
+            assert_eq!(explanation, None);
             return None;
         };
-        let found = why.and_then(|why| why.contradiction)?;
+        let found = explanation.and_then(|explanation| explanation.contradiction)?;
         let last = u32::try_from(history.operations.len()).expect("the history is short") - 1;
         assert_eq!(found.operations(), [last], "{found:?}");
         Some(text::contradiction(&history, &found))
@@ -157,19 +157,24 @@ mod tests {
         let enqueues = [":f :enqueue, :value 1", ":f :enqueue, :value 2"];
         let pending = many(&enqueues);
         let dequeue = |value| [":f :dequeue, :value nil", value];
-        let said = |others: &[[&str; 2]]| said(Model::Queue, &pending, others);
-        let nobody = said(&[dequeue(":f :dequeue, :value 9")]).expect("a contradiction");
+        let contradiction_text =
+            |others: &[[&str; 2]]| contradiction_text(Model::Queue, &pending, others);
+        let message =
+            contradiction_text(&[dequeue(":f :dequeue, :value 9")]).expect("a contradiction");
         assert!(
-            nobody
+            message
                 .starts_with("no operation can have enqueued 9 before this operation dequeued it:")
-                && nobody.contains("dequeue → 9"),
-            "{nobody}"
+                && message.contains("dequeue → 9"),
+            "{message}"
         );
         let once = [":f :enqueue, :value 3", ":f :enqueue, :value 3"];
         let three = || dequeue(":f :dequeue, :value 3");
-        let twice = said(&[once, three(), three()]).expect("a contradiction");
+        let twice = contradiction_text(&[once, three(), three()]).expect("a contradiction");
         assert!(twice.contains("enqueued 3"), "{twice}");
-        assert_eq!(said(&[dequeue(":f :dequeue, :value 1")]), None);
+        assert_eq!(
+            contradiction_text(&[dequeue(":f :dequeue, :value 1")]),
+            None
+        );
     }
 
     #[test]
@@ -178,32 +183,33 @@ mod tests {
             ":f :txn, :value [[:write :x 1] [:write :y 2]]",
             ":f :txn, :value [[:write :y 1] [:write :x 2]]",
         ]);
-        let said = |call, ret| said(Model::MultiRegister, &pending, &[[call, ret]]);
+        let contradiction_text =
+            |call, ret| contradiction_text(Model::MultiRegister, &pending, &[[call, ret]]);
         let read = ":f :txn, :value [[:read :x nil] [:read :y nil]]";
-        let nobody = said(read, ":f :txn, :value [[:read :x 1] [:read :y 9]]");
-        let nobody = nobody.expect("a contradiction");
+        let message = contradiction_text(read, ":f :txn, :value [[:read :x 1] [:read :y 9]]");
+        let message = message.expect("a contradiction");
         assert!(
-            nobody.starts_with(
+            message.starts_with(
                 "no operation can have written 9 to :y before this operation read it:"
             ),
-            "{nobody}"
+            "{message}"
         );
         // The transaction writes the value itself, but only after the read.
         let swap = ":f :txn, :value [[:read :x nil] [:write :x 7]]";
-        let own = said(swap, ":f :txn, :value [[:read :x 7] [:write :x 7]]");
+        let own = contradiction_text(swap, ":f :txn, :value [[:read :x 7] [:write :x 7]]");
         assert!(own.is_some_and(|own| own.contains("written 7 to :x")));
         let write = ":f :txn, :value [[:write :x 7] [:read :x nil]]";
-        let own = said(write, ":f :txn, :value [[:write :x 7] [:read :x 1]]");
+        let own = contradiction_text(write, ":f :txn, :value [[:write :x 7] [:read :x 1]]");
         assert!(own.is_some_and(|own| own.contains("written 1 to :x")));
         let twice = ":f :txn, :value [[:read :x nil] [:read :x nil]]";
-        let torn = said(twice, ":f :txn, :value [[:read :x 1] [:read :x 2]]");
+        let torn = contradiction_text(twice, ":f :txn, :value [[:read :x 1] [:read :x 2]]");
         assert!(torn.is_some_and(|torn| torn.contains("written 2 to :x")));
         for possible in [
             [read, ":f :txn, :value [[:read :x 1] [:read :y 2]]"],
             [write, ":f :txn, :value [[:write :x 7] [:read :x 7]]"],
             [swap, ":f :txn, :value [[:read :x nil] [:write :x 7]]"],
         ] {
-            assert_eq!(said(possible[0], possible[1]), None);
+            assert_eq!(contradiction_text(possible[0], possible[1]), None);
         }
     }
 
@@ -214,15 +220,16 @@ mod tests {
             ":f :remove, :value 1",
             ":f :add, :value 2",
         ]);
-        let said = |call, ret| said(Model::Set, &pending, &[[call, ret]]);
+        let contradiction_text =
+            |call, ret| contradiction_text(Model::Set, &pending, &[[call, ret]]);
         let read = ":f :read, :value nil";
-        let nobody = said(read, ":f :read, :value [1 9]").expect("a contradiction");
+        let message = contradiction_text(read, ":f :read, :value [1 9]").expect("a contradiction");
         assert!(
-            nobody.starts_with("no operation can have added 9 before this operation observed it:"),
-            "{nobody}"
+            message.starts_with("no operation can have added 9 before this operation observed it:"),
+            "{message}"
         );
         let contains = ":f :contains, :value 9";
-        let answered = said(contains, ":f :contains, :value true");
+        let answered = contradiction_text(contains, ":f :contains, :value true");
         assert!(answered.is_some_and(|answered| answered.contains("added 9")));
     }
 }

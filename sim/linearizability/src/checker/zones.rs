@@ -200,11 +200,13 @@ impl<'p, 'a> Builder<'p, 'a> {
 
     /// Returns the version that has `value` and marks it effective. Returns `None` if it is
     /// ambiguous.
-    fn find(&mut self, value: Val, seer: u32) -> Result<Option<u32>, Contradiction> {
+    fn find(&mut self, value: Val, observer: u32) -> Result<Option<u32>, Contradiction> {
         let Some(chains) = &mut self.chains else {
             let version = self.whole[value.0 as usize];
             if version == NONE {
-                return Err(Contradiction::Unwritten { operation: seer });
+                return Err(Contradiction::Unwritten {
+                    operation: observer,
+                });
             }
             self.effect(version);
             return Ok(Some(version));
@@ -213,7 +215,9 @@ impl<'p, 'a> Builder<'p, 'a> {
             return Ok(None);
         };
         let Some(&last) = path.last() else {
-            return Err(Contradiction::Unwritten { operation: seer });
+            return Err(Contradiction::Unwritten {
+                operation: observer,
+            });
         };
         let path = path.to_vec();
         for pair in path.windows(2) {
@@ -292,19 +296,19 @@ impl<'p, 'a> Builder<'p, 'a> {
     /// Returns all blocks with their zones, after checking real-time order within each block.
     fn blocks(&self) -> Result<Vec<Block>, Contradiction> {
         let mut blocks = Vec::new();
-        let (mut there, mut met) = (0, 0);
+        let (mut effective_count, mut visited_count) = (0, 0);
         for (number, version) in (0u32..).zip(&self.versions) {
             let known =
                 version.maker != NONE && self.partition.steps[version.maker as usize].ret != OPEN;
             // A completed append that was never observed is overwritten or last, so it is its own
             // block.
             let alone = known && !version.effective;
-            there += usize::from(version.effective || alone);
+            effective_count += usize::from(version.effective || alone);
             if version.parent == NONE && (version.effective && !self.is_cas(version) || alone) {
-                met += self.block(number, &mut blocks)?;
+                visited_count += self.block(number, &mut blocks)?;
             }
         }
-        if there == met {
+        if effective_count == visited_count {
             return Ok(blocks);
         }
         // The remaining versions form a cycle of compare-and-sets, so none was ever written.
@@ -316,13 +320,15 @@ impl<'p, 'a> Builder<'p, 'a> {
                 version = self.versions[version as usize].child;
             }
         }
-        let ring = self
+        let cycle_member = self
             .versions
             .iter()
             .zip(reached)
             .find(|(version, reached)| version.effective && !reached && self.is_cas(version))
             .map_or(0, |(version, _)| version.maker);
-        Err(Contradiction::Unwritten { operation: ring })
+        Err(Contradiction::Unwritten {
+            operation: cycle_member,
+        })
     }
 
     fn is_cas(&self, version: &Version) -> bool {
@@ -339,11 +345,11 @@ impl<'p, 'a> Builder<'p, 'a> {
             finish: (if root == 0 { 0 } else { OPEN }, NONE),
             start: (0, NONE),
         };
-        let (mut version, mut met) = (root, 0);
+        let (mut version, mut visited_count) = (root, 0);
         // The latest call among the operations that must precede the current one.
         let mut before = (0, NONE);
         while version != NONE {
-            met += 1;
+            visited_count += 1;
             let Version { maker, child, .. } = self.versions[version as usize];
             let mut latest = before;
             for (operation, is_maker) in std::iter::once((maker, true))
@@ -371,7 +377,7 @@ impl<'p, 'a> Builder<'p, 'a> {
         }
         block.start = before;
         blocks.push(block);
-        Ok(met)
+        Ok(visited_count)
     }
 
     /// Inserts each [`What::Differs`] operation into `order` at a point where it is legal.
@@ -394,19 +400,19 @@ impl<'p, 'a> Builder<'p, 'a> {
         }
         let mut inserted: Vec<(usize, u32)> = Vec::with_capacity(self.differs.len());
         // Keep real-time order among the inserted operations too.
-        let (mut returning, mut behind) = (BinaryHeap::<Reverse<(u32, usize)>>::new(), 0);
+        let (mut returning, mut earliest_index) = (BinaryHeap::<Reverse<(u32, usize)>>::new(), 0);
         for &(operation, value) in self.differs.iter().rev() {
             let step = steps[operation as usize];
             let not = self.whole[value.0 as usize];
             while let Some(&Reverse((ret, place))) = returning.peek()
                 && ret < step.call
             {
-                behind = place.max(behind);
+                earliest_index = place.max(earliest_index);
                 returning.pop();
             }
             let mut at = earliest_return
                 .partition_point(|ret| *ret < step.call)
-                .max(behind);
+                .max(earliest_index);
             if states[at] == not {
                 at = change[at];
             }

@@ -96,19 +96,25 @@ fn operations(history: &History, numbers: &[u32]) -> Value {
 
 /// Adds a counterexample to `answer`, as the fields `key`, `operation`, `linearized`, `open`,
 /// `prefix` (the numbers of calls and returns) and `contradiction`.
-pub fn explain(answer: &mut Map<String, Value>, history: &History, why: &Explanation) {
-    let key = history.keys[why.key as usize];
+pub fn explain(answer: &mut Map<String, Value>, history: &History, explanation: &Explanation) {
+    let key = history.keys[explanation.key as usize];
     if key != ABSENT {
         answer.insert("key".into(), history.values.json(key));
     }
-    answer.insert("operation".into(), operation(history, why.operation));
-    answer.insert("linearized".into(), operations(history, &why.linearized));
-    answer.insert("open".into(), operations(history, &why.open));
+    answer.insert(
+        "operation".into(),
+        operation(history, explanation.operation),
+    );
+    answer.insert(
+        "linearized".into(),
+        operations(history, &explanation.linearized),
+    );
+    answer.insert("open".into(), operations(history, &explanation.open));
     answer.insert(
         "prefix".into(),
-        json!({"calls": why.prefix.len(), "returns": why.prefix.len() - why.open.len()}),
+        json!({"calls": explanation.prefix.len(), "returns": explanation.prefix.len() - explanation.open.len()}),
     );
-    let contradiction = why.contradiction.as_ref().map(|found| {
+    let contradiction = explanation.contradiction.as_ref().map(|found| {
         let kind = match found {
             Contradiction::Unwritten { .. } | Contradiction::Unmade { .. } => "unwritten",
             Contradiction::Backwards { .. } => "backwards",

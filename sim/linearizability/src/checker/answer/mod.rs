@@ -332,37 +332,40 @@ mod tests {
 {"process": 1, "type": "ok", "f": "read", "value": 1}
 {"process": 0, "type": "fail", "f": "write"}"#;
         let history = read(lines.as_bytes(), Format::Synod, Model::Register).expect("a history");
-        let why = explain(&history, 0, Budget::default()).expect("an explanation");
-        assert_eq!((why.operation, &why.prefix[..]), (1, &[1][..]));
-        let text = text::explanation(&history, &why);
-        let said = "its return ends the shortest non-linearizable prefix";
-        assert!(text.contains(said), "{text}");
+        let explanation = explain(&history, 0, Budget::default()).expect("an explanation");
+        assert_eq!(
+            (explanation.operation, &explanation.prefix[..]),
+            (1, &[1][..])
+        );
+        let text = text::explanation(&history, &explanation);
+        let expected = "its return ends the shortest non-linearizable prefix";
+        assert!(text.contains(expected), "{text}");
     }
 
     #[test]
     fn a_stale_read_is_explained() {
         let history = read(STALE.as_bytes(), Format::Synod, Model::Register).expect("a history");
-        let why = explain(&history, 0, Budget::default()).expect("an explanation");
+        let explanation = explain(&history, 0, Budget::default()).expect("an explanation");
         assert_eq!(
             (
-                why.operation,
-                &why.linearized[..],
-                &why.prefix[..],
-                &why.open[..]
+                explanation.operation,
+                &explanation.linearized[..],
+                &explanation.prefix[..],
+                &explanation.open[..]
             ),
             (2, &[0, 1][..], &[0, 1, 2][..], &[1][..])
         );
-        let text = text::explanation(&history, &why);
+        let text = text::explanation(&history, &explanation);
         assert!(
             text.contains("cannot be placed: process 3: read → nil at 5..6 (lines 5 and 6)"),
             "{text}"
         );
         assert!(text.contains("contradiction: "), "{text}");
         let client = |of: &crate::history::recorded::Recorded| format!("c{}", of.process + 1);
-        let said = text::said(&history, &why, client);
-        assert_eq!(said, "c3 saw nil, after <b> was acknowledged at #2");
+        let summary = text::said(&history, &explanation, client);
+        assert_eq!(summary, "c3 saw nil, after <b> was acknowledged at #2");
         let mut answer = serde_json::Map::new();
-        json::explain(&mut answer, &history, &why);
+        json::explain(&mut answer, &history, &explanation);
         assert_eq!(answer["operation"]["process"], 3);
         assert_eq!(answer["linearized"][0]["value"], "<b>");
         assert!(answer["contradiction"]["operations"].is_array());

@@ -11,9 +11,9 @@ use crate::history::values::{ABSENT, Form, Val};
 /// The maximum number of operations shown from one list.
 const SHOWN: usize = 12;
 
-/// Formats a value, eliding the middle if it exceeds `room` characters. An absent value is `nil`.
+/// Formats a value, eliding the middle if it exceeds `max_chars` characters. An absent value is `nil`.
 #[must_use]
-pub fn value(history: &History, value: Val, room: usize) -> String {
+pub fn value(history: &History, value: Val, max_chars: usize) -> String {
     let whole = match history.values.get(value) {
         None => return "nil".into(),
         Some((Form::Text, bytes)) => {
@@ -22,10 +22,10 @@ pub fn value(history: &History, value: Val, room: usize) -> String {
         Some((Form::Other, bytes)) => String::from_utf8_lossy(bytes).into_owned(),
     };
     let count = whole.chars().count();
-    if count <= room {
+    if count <= max_chars {
         return whole;
     }
-    let (head, tail) = (room / 3, room - room / 3);
+    let (head, tail) = (max_chars / 3, max_chars - max_chars / 3);
     let start: String = whole.chars().take(head).collect();
     let end: String = whole.chars().skip(count - tail).collect();
     format!("{start}…{end}")
@@ -164,7 +164,7 @@ pub fn contradiction(history: &History, contradiction: &Contradiction) -> String
 #[must_use]
 pub fn said(
     history: &History,
-    why: &Explanation,
+    explanation: &Explanation,
     client_name: impl Fn(&Recorded) -> String,
 ) -> String {
     let of = |number: u32| &history.operations[number as usize];
@@ -176,7 +176,7 @@ pub fn said(
         Asked::Write(new) | Asked::Append(new) | Asked::Cas { new, .. } => show(new),
         other => format!("a {}", other.name()),
     };
-    let said = |number: u32| match (of(number).asked, of(number).outcome) {
+    let describe = |number: u32| match (of(number).asked, of(number).outcome) {
         (_, Outcome::Saw(found)) | (Asked::Read, Outcome::Ok(found)) => {
             format!("{} saw {}", client_name(of(number)), show(found))
         }
@@ -184,17 +184,17 @@ pub fn said(
     };
     let after = |late: u32, before: u32| {
         let ended = of(before).ret;
-        format!("{}, after {} at #{ended}", said(late), said(before))
+        format!("{}, after {} at #{ended}", describe(late), describe(before))
     };
-    let found = said(why.operation);
-    match why.contradiction {
+    let found = describe(explanation.operation);
+    match explanation.contradiction {
         Some(Contradiction::Backwards { first, second }) => after(first, second),
         Some(Contradiction::Torn {
             to,
             other_from: Some(before),
             other_to,
             ..
-        }) if other_to != why.operation => after(to, before),
+        }) if other_to != explanation.operation => after(to, before),
         Some(Contradiction::Torn {
             from: Some(before),
             other_to,
@@ -240,46 +240,57 @@ pub fn refuted(history: &History, refuted: Refuted) -> String {
 
 /// Formats a whole counterexample as indented lines.
 #[must_use]
-pub fn explanation(history: &History, why: &Explanation) -> String {
+pub fn explanation(history: &History, explanation: &Explanation) -> String {
     let mut out = String::new();
-    let key = history.keys[why.key as usize];
+    let key = history.keys[explanation.key as usize];
     if key != ABSENT {
         _ = writeln!(out, "  on key {}", value(history, key, 80));
     }
-    _ = writeln!(out, "  cannot be placed: {}", line(history, why.operation));
-    let (calls, returned) = (why.prefix.len(), why.prefix.len() - why.open.len());
-    let prefix = if why.shortest { "the shortest" } else { "a" };
+    _ = writeln!(
+        out,
+        "  cannot be placed: {}",
+        line(history, explanation.operation)
+    );
+    let (calls, returned) = (
+        explanation.prefix.len(),
+        explanation.prefix.len() - explanation.open.len(),
+    );
+    let prefix = if explanation.shortest {
+        "the shortest"
+    } else {
+        "a"
+    };
     _ = writeln!(
         out,
         "  its return ends {prefix} non-linearizable prefix: {calls} calls, {returned} returns \
          (pending operations count with their final outcomes)"
     );
-    if let Some(found) = &why.contradiction {
+    if let Some(found) = &explanation.contradiction {
         _ = writeln!(out, "  contradiction: {}", contradiction(history, found));
     }
-    let skipped = why.linearized.len().saturating_sub(SHOWN);
+    let skipped = explanation.linearized.len().saturating_sub(SHOWN);
     let shown = if skipped > 0 {
         format!("; the last {SHOWN} are")
     } else {
         String::new()
     };
-    if why.shortest || !why.linearized.is_empty() {
+    if explanation.shortest || !explanation.linearized.is_empty() {
         _ = writeln!(
             out,
             "  the longest order found without it has {} operations{shown}:",
-            why.linearized.len()
+            explanation.linearized.len()
         );
     }
-    for (at, number) in why.linearized.iter().enumerate().skip(skipped) {
+    for (at, number) in explanation.linearized.iter().enumerate().skip(skipped) {
         _ = writeln!(out, "    {:>4}. {}", at + 1, line(history, *number));
     }
-    if !why.open.is_empty() {
+    if !explanation.open.is_empty() {
         _ = writeln!(out, "  pending when it returned:");
-        for number in why.open.iter().take(SHOWN) {
+        for number in explanation.open.iter().take(SHOWN) {
             _ = writeln!(out, "    {}", line(history, *number));
         }
-        if why.open.len() > SHOWN {
-            _ = writeln!(out, "    and {} more", why.open.len() - SHOWN);
+        if explanation.open.len() > SHOWN {
+            _ = writeln!(out, "    and {} more", explanation.open.len() - SHOWN);
         }
     }
     out

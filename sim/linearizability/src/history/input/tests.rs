@@ -147,10 +147,10 @@ fn explicit_fields_of_a_failed_cas_override_the_convention() {
             r#", "saw": 1"#,
         ]
         .iter()
-        .map(|said| {
+        .map(|fields| {
             format!(
                 r#"{{"process": 1, "type": "invoke", "f": "cas", "value": [1, 2]}}
-                           {{"process": 1, "type": "fail", "f": "cas"{said}}}
+                           {{"process": 1, "type": "fail", "f": "cas"{fields}}}
                         "#
             )
         })
@@ -248,7 +248,7 @@ fn errors_name_their_line() {
     let timed = r#"{"process": 2, "type": "invoke", "f": "read", "time": 4}"#;
     let early = r#"{"process": 2, "type": "ok", "f": "read", "value": 1, "time": 3}"#;
     let keyed = r#"{"process": 1, "type": "invoke", "f": "read", "key": "k"}"#;
-    for (lines, line, what) in [
+    for (lines, line, expected_text) in [
         (vec![back], 1, "without a call"),
         (vec![call, call], 2, "line 1 is pending"),
         (vec![call, back, back], 3, "without a call"),
@@ -297,10 +297,10 @@ fn errors_name_their_line() {
         ),
         (vec![call, "{nonsense}"], 2, "column"),
     ] {
-        let error = parsed(&lines.join("\n"), Model::Register).expect_err(what);
+        let error = parsed(&lines.join("\n"), Model::Register).expect_err(expected_text);
         assert!(
-            error.starts_with(&format!("line {line}: ")) && error.contains(what),
-            "{error} is not about {what} in line {line}"
+            error.starts_with(&format!("line {line}: ")) && error.contains(expected_text),
+            "{error} lacks {expected_text} in line {line}"
         );
     }
     assert!(
