@@ -38,11 +38,7 @@ mod chains;
 pub mod check;
 pub mod contradiction;
 mod counter;
-#[cfg(test)]
-mod counter_and_drain_tests;
 pub mod depth;
-#[cfg(test)]
-mod exact;
 mod explore;
 pub mod generate;
 pub mod machine;
@@ -63,11 +59,7 @@ pub mod search;
 pub mod sensitivity;
 mod set_order;
 #[cfg(test)]
-mod small;
-#[cfg(test)]
-mod small_objects;
-#[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod turns;
 mod unmade;
 mod used;

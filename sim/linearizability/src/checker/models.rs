@@ -554,8 +554,8 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::checker::small::drawn;
-    use crate::checker::small_objects::{Small, small_object};
+    use crate::checker::tests::small_objects::{Small, small_object};
+    use crate::checker::tests::small_registers::drawn;
 
     /// Asserts that brute force agrees with the verdict and with the shortest failing prefix.
     fn agrees(small: &Small, model: Model) -> Result<Report, TestCaseError> {

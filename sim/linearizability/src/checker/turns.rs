@@ -152,8 +152,8 @@ mod tests {
     use crate::checker::budget::Budget;
     use crate::checker::check::{Verdict, check};
     use crate::checker::models::check_model;
-    use crate::checker::small::{Drawn, Shape, drawn, small};
-    use crate::checker::tests::recorded;
+    use crate::checker::tests::registers::recorded;
+    use crate::checker::tests::small_registers::{Drawn, Shape, drawn, small};
     use crate::history::input::{Format, Model, read};
     use crate::history::recorded::{NEVER, What};
     use crate::history::values::{ABSENT, Val};

@@ -10,7 +10,6 @@ use crate::checker::budget::Budget;
 use crate::checker::chain::{Answer, Method, judge};
 use crate::checker::check::Verdict;
 use crate::checker::depth::depth_first;
-use crate::checker::exact::ExactMachine;
 use crate::checker::machine::Interned;
 use crate::checker::online::Online;
 use crate::checker::online::tests::replayed;
@@ -21,7 +20,8 @@ use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
 use crate::checker::restriction::{certified, refuted};
 use crate::checker::search::{Ending, Remember, search};
-use crate::checker::small::{Drawn, Shape, Small, brute_force, drawn, small};
+use crate::checker::tests::exact_machine::ExactMachine;
+use crate::checker::tests::small_registers::{Drawn, Shape, Small, brute_force, drawn, small};
 use crate::checker::witness::{Refuted, log_order, replay};
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
@@ -133,7 +133,7 @@ fn in_bytes(partition: &Partition<'_>) -> Vec<Bytes> {
 }
 
 /// Converts the operations to a recorded history. Returns `None` if [`Online`] cannot express one.
-pub(super) fn recorded(operations: &[Timed], values: &Values) -> Option<History> {
+pub fn recorded(operations: &[Timed], values: &Values) -> Option<History> {
     let mut history = History {
         values: values.clone(),
         ..History::default()
@@ -461,9 +461,10 @@ fn check_with_initial_value(
 fn read_is_ordered_after_the_write_at_the_same_log_position() {
     use crate::checker::check::check;
     use crate::history::input::{Format, Model, read};
-    let text = include_str!(
-        "../../../tests/histories/linearizable/reads-follow-their-place.register.jsonl"
-    );
+    let text = r#"{"process": 0, "type": "invoke", "f": "read"}
+{"process": 1, "type": "invoke", "f": "write", "value": 1}
+{"process": 1, "type": "ok", "f": "write", "slot": 3, "index": 1}
+{"process": 0, "type": "ok", "f": "read", "value": 1, "slot": 3, "index": 1}"#;
     let history = read(text.as_bytes(), Format::Synod, Model::Register).expect("a history");
     let report = check(&history, Budget::default());
     assert_eq!(

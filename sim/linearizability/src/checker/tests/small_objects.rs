@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::checker::small::Drawn;
+use crate::checker::tests::small_registers::Drawn;
 use crate::history::input::Model;
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded};
 use crate::history::values::{ABSENT, Form, Val};

@@ -1,0 +1,7 @@
+//! Tests that compare the checkers with brute force, and the generators that they share.
+
+mod counters_and_drains;
+mod exact_machine;
+pub(super) mod registers;
+pub(super) mod small_objects;
+pub(crate) mod small_registers;
