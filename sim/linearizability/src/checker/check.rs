@@ -4,6 +4,7 @@ use crate::checker::budget::{Budget, Exhausted};
 use crate::checker::chain::{Answer, Judged, Method, judge};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::partition::{Partition, Renumber, Timed};
+use crate::checker::sort::sort_by_packed_key;
 use crate::checker::turns::turns;
 use crate::checker::witness::Refuted;
 use crate::history::recorded::{History, NEVER, Outcome};
@@ -176,7 +177,7 @@ pub fn check(history: &History, budget: Budget) -> Report {
         .any(|operation| operation.place.is_some());
     let place = |number: u32| history.operations[number as usize].place;
     let mut renumber = Renumber::default();
-    over_keys(&by_key, budget, |key, given| {
+    over_keys(&by_key, budget, &mut |key, given| {
         let partition = by_key.partition(history, key, &mut renumber);
         let mut judged = judge(&partition, placed.then_some(&place), given);
         judged.log = judged
@@ -190,10 +191,10 @@ pub fn check(history: &History, budget: Budget) -> Report {
 pub(super) fn over_keys(
     by_key: &ByKey,
     budget: Budget,
-    mut judge: impl FnMut(u32, Budget) -> Judged,
+    judge: &mut dyn FnMut(u32, Budget) -> Judged,
 ) -> Report {
     let mut keys: Vec<u32> = (0..by_key.len()).collect();
-    keys.sort_by_key(|key| by_key.of(*key).len());
+    sort_by_packed_key(&mut keys, |key| (by_key.of(*key).len() as u64, 0));
     let mut report = Report::empty();
     let (mut left, mut slice) = (budget.steps, FIRST_SLICE);
     while !keys.is_empty() {

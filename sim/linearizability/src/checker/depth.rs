@@ -9,7 +9,7 @@
 //! tries completed operations by earliest return, then indeterminate operations.
 
 use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::machine::Machine;
+use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::{Mask, next_common};
 use crate::checker::partition::{OPEN, Step};
 use crate::checker::path::Path;
@@ -91,8 +91,8 @@ pub fn depth_first<K: Machine>(
     let line = Line { steps, events };
     match widest(steps, events) {
         0..=64 => run::<K, [u64; 1]>(machine, line, 64, budget),
-        65..=256 => run::<K, [u64; 4]>(machine, line, 256, budget),
-        places => run::<K, Vec<u64>>(machine, line, places, budget),
+        65..=256 => run::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, budget),
+        places => run::<_, Vec<u64>>(&mut DynMachine(machine), line, places, budget),
     }
 }
 
@@ -388,8 +388,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         let window_index = self.spots[last as usize] as usize;
         let last_is_blind = self.blind.has(window_index);
         let state = node.configuration.state;
-        // Branches are popped from a stack, so the best candidate must sort last.
-        let mut next: Vec<(bool, u32, u32)> = Vec::new();
+        let mut next: Vec<Candidate> = Vec::new();
         // Each candidate is compared with every pending operation.
         let cost = 1 + compared(self.window.len());
         for class in 0..self.classes.len() {
@@ -426,9 +425,7 @@ impl<'s, M: Mask> Depth<'s, M> {
                 }
             }
         }
-        next.sort_by_key(|(enables_last, ret, operation)| {
-            (*enables_last, u32::MAX - ret, u32::MAX - operation)
-        });
+        sort_best_last(&mut next);
         self.above.push(node);
         let depth = self.above.len();
         let fresh = self.above[depth - 1].fresh;
@@ -564,6 +561,16 @@ impl<'s, M: Mask> Depth<'s, M> {
             self.total.add(window_index);
         }
     }
+}
+
+/// Whether an operation makes the returning one legal, its return position, and its id.
+type Candidate = (bool, u32, u32);
+
+/// Sorts the best candidate last, because branches are popped from a stack.
+fn sort_best_last(candidates: &mut [Candidate]) {
+    candidates.sort_unstable_by_key(|(enables_last, ret, operation)| {
+        (*enables_last, u32::MAX - ret, u32::MAX - operation)
+    });
 }
 
 fn place(at: usize) -> u32 {

@@ -56,6 +56,51 @@ pub trait Machine {
     }
 }
 
+/// A type-erased [`Machine`].
+///
+/// The searches are large, and are compiled once per machine type and mask width. Only the register
+/// with a one-word mask, which nearly every simulation uses, gets its own copy. Everything else goes
+/// through this wrapper.
+pub(crate) struct DynMachine<'a>(pub &'a mut dyn Machine);
+
+impl Machine for DynMachine<'_> {
+    fn initial(&self) -> u32 {
+        self.0.initial()
+    }
+
+    fn step(&mut self, state: u32, operation: u32, now: u32) -> Option<u32> {
+        self.0.step(state, operation, now)
+    }
+
+    fn effect(&self, operation: u32) -> Effect {
+        self.0.effect(operation)
+    }
+
+    fn alike(&self, one: u32, other: u32) -> bool {
+        self.0.alike(one, other)
+    }
+
+    fn settle(&mut self, state: u32, now: u32) -> u32 {
+        self.0.settle(state, now)
+    }
+
+    fn idle(&self, operation: u32, now: u32) -> bool {
+        self.0.idle(operation, now)
+    }
+
+    fn stop_pruning(&mut self) {
+        self.0.stop_pruning();
+    }
+
+    fn worst(&self) -> Option<u32> {
+        self.0.worst()
+    }
+
+    fn bytes(&self) -> usize {
+        self.0.bytes()
+    }
+}
+
 /// An interner that assigns consecutive ids to states in order of first appearance.
 pub struct Numbered<T> {
     states: Pile<T>,

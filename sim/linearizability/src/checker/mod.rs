@@ -58,6 +58,7 @@ mod room;
 pub mod search;
 pub mod sensitivity;
 mod set_order;
+mod sort;
 #[cfg(test)]
 pub(crate) mod tests;
 mod turns;

@@ -5,15 +5,13 @@
 //! per group that transactions connect. The check first looks for results that no operation can
 //! have produced. It then decides each part with the model's fast path, or else with both searches.
 
-use std::collections::BTreeMap;
-
 use crate::checker::answer::{Explanation, Stuck, explain, shortest, stuck};
 use crate::checker::budget::Budget;
 use crate::checker::chain::{Answer, Judged, Method, searched};
 use crate::checker::check::{ByKey, Report, Verdict, check, over_keys};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::counter::{Counter, CounterMachine, CounterOperation};
-use crate::checker::machine::{Interned, Machine};
+use crate::checker::machine::{DynMachine, Interned, Machine, Numbered};
 use crate::checker::partition::{Partition, Renumber, Timed};
 use crate::checker::search::{Ending, Remember, search};
 use crate::checker::turns::{InTurn, turns};
@@ -202,14 +200,15 @@ impl Object for Set {
             let has_result = !matches!(operation.outcome, Outcome::Fail | Outcome::Unknown);
             whole[operation.key as usize] |= operation.asked == Asked::Read && has_result;
         }
-        let mut numbers = Numbers::default();
+        let mut numbers = Numbered::default();
         let part = |operation: &Recorded| {
             let value = match operation.asked {
                 Asked::Add(value) | Asked::Remove(value) | Asked::Contains(value) => value,
                 _ => ABSENT,
             };
             let is_per_value = !whole[operation.key as usize];
-            numbers.of((operation.key, if is_per_value { value } else { ABSENT }))
+            let value = if is_per_value { value } else { ABSENT };
+            numbers.number((operation.key, value.0 as usize), |_| 0)
         };
         history.operations.iter().map(part).collect()
     }
@@ -277,10 +276,10 @@ impl Object for MultiRegister {
             }
             firsts.push((operation.key, first));
         }
-        let mut numbers = Numbers::default();
+        let mut numbers = Numbered::default();
         firsts
             .into_iter()
-            .map(|(key, first)| numbers.of((key, root(&mut parents, first))))
+            .map(|(key, first)| numbers.number((key, root(&mut parents, first)), |_| 0))
             .collect()
     }
 
@@ -291,22 +290,6 @@ impl Object for MultiRegister {
         _operations: &[&Vec<Access>],
     ) -> Option<bool> {
         None
-    }
-}
-
-/// Assigns consecutive ids to keys in order of first appearance.
-struct Numbers<T>(BTreeMap<T, u32>);
-
-impl<T> Default for Numbers<T> {
-    fn default() -> Self {
-        Self(BTreeMap::new())
-    }
-}
-
-impl<T: Ord> Numbers<T> {
-    fn of(&mut self, name: T) -> u32 {
-        let next = u32::try_from(self.0.len()).expect("no more parts than operations");
-        *self.0.entry(name).or_insert(next)
     }
 }
 
@@ -337,7 +320,8 @@ impl<'a, S: Object> Part<'a, S> {
                 id: *number,
             })
         });
-        let line = Partition::new(timed, ABSENT, &history.values, renumber);
+        let timed: Vec<Timed> = timed.collect();
+        let line = Partition::new(timed.iter().copied(), ABSENT, &history.values, renumber);
         let operations = line
             .steps
             .iter()
@@ -380,7 +364,7 @@ impl<'a, S: Object> Part<'a, S> {
                 certified: false,
             },
             None => searched(
-                &mut self.machine(object, line),
+                &mut DynMachine(&mut self.machine(object, line)),
                 line,
                 budget,
                 |line, budget| self.judge(object, line, budget),
@@ -399,9 +383,12 @@ impl<'a, S: Object> Part<'a, S> {
         let stuck = match (self.by_values(object, budget), found) {
             (Some(stuck), _) => stuck,
             (None, Some(found)) => self.up_to(found.operations()[0], object, budget)?,
-            (None, None) => {
-                stuck(&mut self.machine(object, &self.line), &self.line, budget).ok()??
-            }
+            (None, None) => stuck(
+                &mut DynMachine(&mut self.machine(object, &self.line)),
+                &self.line,
+                budget,
+            )
+            .ok()??,
         };
         Some(stuck.explanation(&self.line, key, found))
     }
@@ -414,7 +401,7 @@ impl<'a, S: Object> Part<'a, S> {
         let events = &events[..=step.ret as usize];
         let cheap = cheap(budget);
         let found = search(
-            &mut self.machine(object, &self.line),
+            &mut DynMachine(&mut self.machine(object, &self.line)),
             steps,
             events,
             Remember::Order,
@@ -470,7 +457,7 @@ impl<'a, S: Object> Part<'a, S> {
         }
         let good = shortest(events.len(), |events| has_order(events) == Some(false));
         let order = search(
-            &mut self.machine(object, &self.line),
+            &mut DynMachine(&mut self.machine(object, &self.line)),
             steps,
             &events[..=good],
             Remember::Order,
@@ -523,14 +510,14 @@ fn check_object<S: Object>(
     let mut renumber = Renumber::default();
     let mut part = |number: u32| Part::new(object, history, by_part.of(number), &mut renumber);
     let key = |number: u32| history.operations[by_part.of(number)[0] as usize].key;
-    let found = unmade(history, |operation, uses| {
+    let found = unmade(history, &|operation, uses| {
         if let Some(observed) = object.observed(history, operation) {
             object.uses(&observed, uses);
         }
     });
     let mut report = match found {
         Some(found) => Report::refuted(parts[found.operations()[0] as usize], Method::Unique),
-        None => over_keys(&by_part, budget, |number, given| {
+        None => over_keys(&by_part, budget, &mut |number, given| {
             let part = part(number);
             part.judge(object, &part.line, given)
         }),

@@ -8,6 +8,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
+use crate::checker::sort::sort_by_packed_key;
 use crate::history::recorded::{NEVER, Place, What};
 use crate::history::values::{ABSENT, Val, Values};
 
@@ -137,14 +138,21 @@ impl<'a> Partition<'a> {
         let partition = if in_order {
             Self::in_order(operations, values, renumber)
         } else {
-            let mut sorted: Vec<Timed> = operations.collect();
-            sorted.sort_by_key(|operation| operation.call);
-            Self::in_order(sorted.into_iter(), values, renumber)
+            Self::from_unsorted(&mut operations.collect::<Vec<_>>(), values, renumber)
         };
         Self {
             initial,
             ..partition
         }
+    }
+
+    fn from_unsorted(
+        operations: &mut [Timed],
+        values: &'a Values,
+        renumber: &mut Renumber,
+    ) -> Self {
+        sort_by_packed_key(operations, |operation| (operation.call, 0));
+        Self::in_order(operations.iter().copied(), values, renumber)
     }
 
     /// Merges the sorted calls with the returns. Only the returns of pending operations are kept in

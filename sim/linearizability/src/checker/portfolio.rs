@@ -7,7 +7,7 @@
 
 use crate::checker::budget::Budget;
 use crate::checker::depth::Depth;
-use crate::checker::machine::Machine;
+use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
 use crate::checker::partition::Step;
 use crate::checker::search::{Ending, Line, Remember, Search, widest};
@@ -49,8 +49,8 @@ pub fn both<K: Machine>(
     let line = Line { steps, events };
     match widest(steps, events) {
         0..=64 => turns::<K, [u64; 1]>(machine, line, 64, budget),
-        65..=256 => turns::<K, [u64; 4]>(machine, line, 256, budget),
-        places => turns::<K, Vec<u64>>(machine, line, places, budget),
+        65..=256 => turns::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, budget),
+        places => turns::<_, Vec<u64>>(&mut DynMachine(machine), line, places, budget),
     }
 }
 

@@ -27,6 +27,7 @@
 use std::collections::BTreeMap;
 
 use crate::checker::partition::{OPEN, Step};
+use crate::checker::sort::sort_by_packed_key;
 use crate::history::queue::QueueOperation;
 use crate::history::values::Val;
 
@@ -111,7 +112,7 @@ pub fn decide(
         .into_values()
         .filter(|value| value.enqueue.1 != OPEN || value.dequeue.is_some())
         .collect();
-    values.sort_by_key(|value| value.enqueue.1);
+    sort_by_packed_key(&mut values, |value| (value.enqueue.1.into(), 0));
     let stayed = values.iter_mut().filter(|value| value.dequeue.is_none());
     for (value, call) in stayed.zip(takes) {
         value.dequeue = Some((call, OPEN));
@@ -126,7 +127,7 @@ fn overtakes(values: &[Value]) -> bool {
         .iter()
         .filter(|value| value.dequeue.is_some())
         .collect();
-    later.sort_by_key(|value| value.enqueue.0);
+    sort_by_packed_key(&mut later, |value| (value.enqueue.0.into(), 0));
     let mut earlier = values.iter().peekable();
     // The latest position up to which some earlier value must be in the queue.
     let mut until = 0;

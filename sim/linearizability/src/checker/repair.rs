@@ -189,7 +189,8 @@ impl<K: Machine> Repair<'_, K> {
     fn explain(&mut self, prefix: &Prefix, operation: u32) -> Option<(Vec<u32>, u32)> {
         let is_called = |unknown: &u32| self.steps[*unknown as usize].call < prefix.due;
         let called = &prefix.unknown[..prefix.unknown.partition_point(is_called)];
-        let mut reached = BTreeSet::from([prefix.state]);
+        let mut reached = BTreeSet::new();
+        reached.insert(prefix.state);
         let mut chains = VecDeque::from([(Vec::new(), prefix.state)]);
         while let Some((chain, state)) = chains.pop_front()
             && chain.len() < CHAIN_MAX

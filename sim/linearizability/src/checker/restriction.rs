@@ -12,6 +12,7 @@
 use crate::checker::budget::Budget;
 use crate::checker::contradiction::Contradiction;
 use crate::checker::depth::depth_first;
+use crate::checker::machine::DynMachine;
 use crate::checker::partition::{OPEN, Partition, Step, Turns};
 use crate::checker::register::RegisterMachine;
 use crate::checker::search::Ending;
@@ -82,7 +83,8 @@ pub fn certified(
     }
     let Restricted { partition, .. } = restricted(partition, |value| kept[together.root(value)]);
     let mut machine = RegisterMachine::new(&partition);
-    match depth_first(&mut machine, &partition.steps, &partition.events, budget) {
+    let machine = &mut DynMachine(&mut machine);
+    match depth_first(machine, &partition.steps, &partition.events, budget) {
         Ending::Stuck { .. } => Some(true),
         Ending::Linearizable { .. } => Some(false),
         Ending::Exhausted(_) => None,

@@ -22,11 +22,12 @@
 use std::collections::BTreeMap;
 
 use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::machine::Machine;
+use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
 use crate::checker::partition::{OPEN, Step};
 use crate::checker::path::Path;
 use crate::checker::room::{Pile, room};
+use crate::checker::sort::sort_by_packed_key;
 use crate::checker::used::UsedSets;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
@@ -113,8 +114,13 @@ pub fn search<K: Machine>(
     let line = Line { steps, events };
     match widest(steps, events) {
         0..=64 => Search::<K, [u64; 1]>::new(machine, line, 64, remember, budget).run(),
-        65..=256 => Search::<K, [u64; 4]>::new(machine, line, 256, remember, budget).run(),
-        places => Search::<K, Vec<u64>>::new(machine, line, places, remember, budget).run(),
+        65..=256 => {
+            Search::<_, [u64; 4]>::new(&mut DynMachine(machine), line, 256, remember, budget).run()
+        }
+        places => {
+            Search::<_, Vec<u64>>::new(&mut DynMachine(machine), line, places, remember, budget)
+                .run()
+        }
     }
 }
 
@@ -474,12 +480,8 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
             configuration.used = kept.without(sets.get(configuration.used), is_obsolete);
         }
         *sets = kept;
-        self.unknown_blind
-            .retain(|operation| !is_obsolete(*operation));
-        self.unknown_dependent
-            .retain(|operation| !is_obsolete(*operation));
-        self.older
-            .retain(|operation, older| !is_obsolete(*operation) && !is_obsolete(*older));
+        let lists = [&mut self.unknown_blind, &mut self.unknown_dependent];
+        remove_obsolete(lists, &mut self.older, &is_obsolete);
     }
 
     /// Drops each configuration whose continuations are all allowed by another configuration.
@@ -490,11 +492,12 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
         // Sort the least constrained first, so that no later entry dominates an entry that was
         // kept.
         let used = &self.used;
-        self.next.sort_by_cached_key(|c| {
+        sort_by_packed_key(&mut self.next, |c| {
+            let constraints = u32::MAX - c.done.count() - c.undone.count();
+            let used_count = u32::try_from(used.get(c.used).len()).unwrap_or(u32::MAX);
             (
-                c.state,
-                u32::MAX - c.done.count() - c.undone.count(),
-                used.get(c.used).len(),
+                u64::from(c.state) << 32 | u64::from(constraints),
+                used_count,
             )
         });
         let worst = self.machine.worst();
@@ -561,12 +564,25 @@ impl<'s, K: Machine, M: Mask> Search<'s, K, M> {
     }
 }
 
+/// Removes obsolete indeterminate operations. This is not a method of the generic [`Search`], so that
+/// it is compiled only once.
+fn remove_obsolete(
+    lists: [&mut Vec<u32>; 2],
+    older: &mut BTreeMap<u32, u32>,
+    is_obsolete: &dyn Fn(u32) -> bool,
+) {
+    for list in lists {
+        list.retain(|operation| !is_obsolete(*operation));
+    }
+    older.retain(|operation, older| !is_obsolete(*operation) && !is_obsolete(*older));
+}
+
 /// Returns the cost in steps of comparing one operation with `others` operations.
 pub(super) const fn compared(others: usize) -> u64 {
     others as u64 / 16
 }
 
-/// The bytes that sorting needs per configuration, for its key and its index.
+/// The bytes that are charged per configuration for its sort key and index.
 const SORTING: usize = 24;
 
 /// The maximum number of configurations that a new one is compared with for dominance.

@@ -14,6 +14,7 @@
 use std::collections::BTreeMap;
 
 use crate::checker::partition::{OPEN, Step};
+use crate::checker::sort::sort_by_packed_key;
 use crate::history::set::SetOperation;
 use crate::history::values::Val;
 
@@ -46,7 +47,7 @@ pub fn decide(steps: &[Step], operations: &[&SetOperation]) -> Option<bool> {
     if adds.values().any(|adds| adds.first && adds.steps.len() > 1) {
         return None;
     }
-    reads.sort_by_key(|(members, _)| members.len());
+    sort_by_packed_key(&mut reads, |(members, _)| (members.len() as u64, 0));
     let mut blocks: Vec<Vec<&Step>> = Vec::new();
     let mut before: &[Val] = &[];
     for (members, step) in reads {

@@ -9,7 +9,7 @@
 //! This order is not enforced across parts that are checked separately: different keys, the values
 //! of a set that is never read as a whole, and registers that no transaction connects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::checker::machine::{Machine, Numbered};
 use crate::checker::partition::{OPEN, Partition, Step, Turns};
@@ -42,8 +42,9 @@ pub struct InTurn<'a, K> {
     machine: K,
     steps: &'a [Step],
     turns: &'a Turns,
-    /// The operations that are the predecessor in some constraint.
-    awaited: BTreeSet<u32>,
+    /// For each operation, whether it is the predecessor in some constraint. Empty if there are no
+    /// constraints.
+    awaited: Vec<bool>,
     /// The states in which a predecessor is linearized but its successor is not: the inner state
     /// and those predecessors, in ascending order. All other states keep the inner machine's id.
     waiting: Numbered<(u32, Vec<u32>)>,
@@ -55,11 +56,16 @@ const FIRST: u32 = 1 << 31;
 impl<'a, K: Machine> InTurn<'a, K> {
     /// Wraps `machine` with the constraints of the partition.
     pub fn new(machine: K, line: &'a Partition<'_>) -> Self {
+        let mut awaited = Vec::new();
+        for predecessor in line.turns.values() {
+            awaited.resize(line.steps.len(), false);
+            awaited[*predecessor as usize] = true;
+        }
         Self {
             machine,
             steps: &line.steps,
             turns: &line.turns,
-            awaited: line.turns.values().copied().collect(),
+            awaited,
             waiting: Numbered::default(),
         }
     }
@@ -81,8 +87,12 @@ impl<'a, K: Machine> InTurn<'a, K> {
         FIRST + self.waiting.number((state, taken), heap)
     }
 
+    fn is_awaited(&self, operation: u32) -> bool {
+        self.awaited.get(operation as usize) == Some(&true)
+    }
+
     fn takes_turns(&self, operation: u32) -> bool {
-        self.turns.contains_key(&operation) || self.awaited.contains(&operation)
+        self.turns.contains_key(&operation) || self.is_awaited(operation)
     }
 }
 
@@ -99,7 +109,7 @@ impl<K: Machine> Machine for InTurn<'_, K> {
             taken.remove(taken.binary_search(before).ok()?);
         }
         let state = self.machine.step(state, operation, now)?;
-        if self.awaited.contains(&operation) {
+        if self.is_awaited(operation) {
             taken.insert(taken.partition_point(|other| *other < operation), operation);
         }
         Some(self.number(state, taken))

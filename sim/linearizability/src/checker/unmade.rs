@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 
 use crate::checker::contradiction::Contradiction;
+use crate::checker::sort::sort_by_packed_key;
 use crate::history::recorded::{History, Outcome, Recorded};
 use crate::history::values::Val;
 
@@ -40,7 +41,7 @@ struct Made {
 ///
 /// `uses` appends the uses of an operation. Of an indeterminate operation, only [`Use::Makes`]
 /// counts.
-pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Option<Contradiction> {
+pub fn unmade(history: &History, uses: &dyn Fn(&Recorded, &mut Vec<Use>)) -> Option<Contradiction> {
     let mut made: BTreeMap<(u32, Val, Val), Made> = BTreeMap::new();
     let mut returned = Vec::new();
     let mut used = Vec::new();
@@ -62,10 +63,11 @@ pub fn unmade(history: &History, uses: impl Fn(&Recorded, &mut Vec<Use>)) -> Opt
         }
     }
     for made in made.values_mut() {
-        made.calls.sort_unstable();
+        sort_by_packed_key(&mut made.calls, |call| (*call, 0));
     }
     // Break ties between equal return times by call time, as a partition does.
-    returned.sort_unstable();
+    sort_by_packed_key(&mut returned, |(_, call, _)| (*call, 0));
+    sort_by_packed_key(&mut returned, |(ret, _, _)| (*ret, 0));
     for (ret, _, number) in returned {
         let operation = &history.operations[number as usize];
         used.clear();

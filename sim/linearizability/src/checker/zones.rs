@@ -21,6 +21,7 @@ use std::collections::BinaryHeap;
 use crate::checker::chains::Chains;
 use crate::checker::contradiction::Contradiction;
 use crate::checker::partition::{OPEN, Partition};
+use crate::checker::sort::sort_by_packed_key;
 use crate::history::recorded::What;
 use crate::history::values::{ABSENT, Val};
 
@@ -423,7 +424,7 @@ impl<'p, 'a> Builder<'p, 'a> {
             inserted.push((at, operation));
             returning.push(Reverse((step.ret, at)));
         }
-        inserted.sort_by_key(|(at, _)| *at);
+        sort_by_packed_key(&mut inserted, |(at, _)| (*at as u64, 0));
         let mut whole = Vec::with_capacity(steps.len());
         let mut inserted = inserted.into_iter().peekable();
         for at in 0..=order.len() {

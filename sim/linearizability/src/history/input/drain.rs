@@ -3,23 +3,21 @@
 //! A drain dequeues until the queue is empty. It is not atomic: its dequeues take effect one after
 //! another, anywhere within its interval. See [`History::continues_drain`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use crate::history::recorded::{Asked, History, Outcome, Recorded};
 use crate::history::values::{ABSENT, Val};
 
 /// Expands the operations whose indices are in `drains`. Returns the new index of every operation.
 pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
-    let mut left = left_in_queues(history, drains);
+    let left = left_in_queues(history, drains);
     // A crashed drain may have dequeued everything that is left. The earliest one can stand in for
     // all others, because it never ends.
-    let mut earliest_crashed: BTreeMap<u32, (u64, usize)> = BTreeMap::new();
+    let mut earliest_crashed = vec![None; history.keys.len()];
     for &at in drains {
         let drain = &history.operations[at];
         if drain.outcome == Outcome::Unknown {
-            let earliest = earliest_crashed
-                .entry(drain.key)
-                .or_insert((drain.call, at));
+            let earliest = earliest_crashed[drain.key as usize].get_or_insert((drain.call, at));
             *earliest = (*earliest).min((drain.call, at));
         }
     }
@@ -40,8 +38,8 @@ pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
                     .operations
                     .extend(items.iter().chain([&ABSENT]).map(dequeue));
             }
-            _ if earliest_crashed.get(&operation.key) == Some(&(operation.call, at)) => {
-                let count = left.remove(&operation.key).unwrap_or(0).max(1);
+            _ if earliest_crashed[operation.key as usize] == Some((operation.call, at)) => {
+                let count = left[operation.key as usize].max(1);
                 history
                     .operations
                     .extend(std::iter::repeat_n(operation, count));
@@ -53,10 +51,10 @@ pub fn expand(history: &mut History, drains: &BTreeSet<usize>) -> Vec<usize> {
 }
 
 /// For each key, how many values may have been enqueued and were not seen to be dequeued.
-fn left_in_queues(history: &History, drains: &BTreeSet<usize>) -> BTreeMap<u32, usize> {
-    let mut balance: BTreeMap<u32, [usize; 2]> = BTreeMap::new();
+fn left_in_queues(history: &History, drains: &BTreeSet<usize>) -> Vec<usize> {
+    let mut balance = vec![[0; 2]; history.keys.len()];
     for (at, operation) in history.operations.iter().enumerate() {
-        let [enqueued, dequeued] = balance.entry(operation.key).or_default();
+        let [enqueued, dequeued] = &mut balance[operation.key as usize];
         match (operation.asked, operation.outcome) {
             (Asked::Enqueue(_), Outcome::Ok(_) | Outcome::Unknown) => *enqueued += 1,
             (_, Outcome::Ok(list)) if drains.contains(&at) => {
@@ -66,7 +64,6 @@ fn left_in_queues(history: &History, drains: &BTreeSet<usize>) -> BTreeMap<u32, 
             _ => {}
         }
     }
-    let left =
-        |(key, [enqueued, dequeued]): (u32, [usize; 2])| (key, enqueued.saturating_sub(dequeued));
+    let left = |[enqueued, dequeued]: [usize; 2]| enqueued.saturating_sub(dequeued);
     balance.into_iter().map(left).collect()
 }

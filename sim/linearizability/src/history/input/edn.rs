@@ -134,7 +134,7 @@ impl Edn {
                         text
                     })
                     .collect();
-                texts.sort();
+                texts.sort_unstable();
                 out.push_str("#{");
                 out.push_str(&texts.join(","));
                 out.push('}');
@@ -150,7 +150,7 @@ impl Edn {
                         text
                     })
                     .collect();
-                texts.sort();
+                texts.sort_unstable();
                 out.push('{');
                 out.push_str(&texts.join(","));
                 out.push('}');

@@ -445,7 +445,8 @@ impl<'a> Projection<'a> {
             }
             return;
         }
-        let returned: BTreeSet<&str> = found.iter().map(|item| &*item.key).collect();
+        let mut returned = BTreeSet::new();
+        returned.extend(found.iter().map(|item| &*item.key));
         let last = returned
             .last()
             .filter(|_| range.limit > 0 && found.len() >= range.limit);

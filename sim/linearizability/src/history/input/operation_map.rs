@@ -54,7 +54,7 @@ impl Fields for Object<'_> {
 /// Parses one map. Times are read from `time_field`, if there is one.
 pub fn parse(
     line: u32,
-    map: &impl Fields,
+    map: &dyn Fields,
     data_type: DataType,
     time_field: Option<&str>,
 ) -> Result<Parsed, String> {
@@ -117,7 +117,7 @@ pub fn parse(
 }
 
 /// The log position. An `index` without a `slot` is Jepsen's event number and is ignored.
-fn place(map: &impl Fields, function: Function) -> Result<Option<Place>, String> {
+fn place(map: &dyn Fields, function: Function) -> Result<Option<Place>, String> {
     let Some(slot) = map.non_nil("slot")? else {
         return Ok(None);
     };
@@ -136,7 +136,7 @@ fn place(map: &impl Fields, function: Function) -> Result<Option<Place>, String>
 }
 
 /// The name of a field that appears to hold the event's time, such as `timestamp` or `created_at`.
-pub fn time_like_field(map: &impl Fields) -> Option<String> {
+pub fn time_like_field(map: &dyn Fields) -> Option<String> {
     let is_time_like = |name: &&str| {
         let lower = name.to_ascii_lowercase();
         let is_time_word = |word| {

@@ -299,7 +299,7 @@ impl HistoryReader {
         Ok(Parsed::Other)
     }
 
-    fn parse_map(&mut self, line: u32, map: &impl Fields) -> Result<Parsed, String> {
+    fn parse_map(&mut self, line: u32, map: &dyn Fields) -> Result<Parsed, String> {
         let time_field = match &self.options.time_field {
             TimeField::Default => Some(operation_map::TIME),
             TimeField::Named(name) => Some(name.as_str()),
