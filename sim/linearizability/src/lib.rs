@@ -2,6 +2,7 @@
 
 pub mod checker;
 pub mod history;
+#[cfg(feature = "readers")]
 #[doc(hidden)]
 pub mod released;
 

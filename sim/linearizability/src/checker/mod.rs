@@ -56,6 +56,7 @@ pub mod repair;
 pub mod restriction;
 mod room;
 pub mod search;
+#[cfg(feature = "readers")]
 pub mod sensitivity;
 mod set_order;
 mod sort;

@@ -17,7 +17,7 @@ use crate::checker::search::{Ending, Remember, search};
 use crate::checker::turns::{InTurn, turns};
 use crate::checker::unmade::{Use, unmade};
 use crate::checker::{queue_order, set_order};
-use crate::history::input::{DataType, Model};
+use crate::history::data_type::{DataType, Model};
 use crate::history::multi_register::{Access, MultiRegister, accesses};
 use crate::history::queue::{Queue, QueueOperation};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded, What};
@@ -46,6 +46,7 @@ pub fn check_data_type(
 }
 
 /// Checks a history without the cost of an explanation.
+#[cfg(feature = "readers")]
 pub(super) fn verdict(history: &History, data_type: DataType, budget: Budget) -> Verdict {
     check_in_detail(history, data_type, budget, Detail::Verdict)
         .0
@@ -54,6 +55,7 @@ pub(super) fn verdict(history: &History, data_type: DataType, budget: Budget) ->
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Detail {
+    #[cfg(feature = "readers")]
     Verdict,
     Explanation,
 }

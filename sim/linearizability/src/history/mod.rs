@@ -1,6 +1,8 @@
 //! Recorded histories, their file formats, and the sequential specifications of the built-in
 //! models.
 
+pub mod data_type;
+#[cfg(feature = "readers")]
 pub mod input;
 pub mod jsonl;
 pub mod multi_register;

@@ -106,6 +106,7 @@ impl Values {
     }
 
     /// Records that the process with this index has a name rather than a number.
+    #[cfg(feature = "readers")]
     pub(crate) fn name_process(&mut self, process: u32, name: &str) {
         self.process_names.insert(process, name.into());
     }

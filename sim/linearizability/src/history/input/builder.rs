@@ -1,11 +1,11 @@
 //! Builds a history from parsed events, and chooses its conventions.
 
+use crate::history::data_type::DataType;
 use crate::history::input::convention::{Conventions, Wanted};
 use crate::history::input::edn::Edn;
 use crate::history::input::error::InputError;
 use crate::history::input::event::{Event, Parsed};
 use crate::history::input::loaded::LoadedHistory;
-use crate::history::input::model::DataType;
 use crate::history::input::outcome::Reading;
 use crate::history::input::pairing::Pairing;
 use crate::history::input::timeline::ProcessOrder;

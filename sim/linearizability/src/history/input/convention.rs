@@ -5,7 +5,7 @@
 //! only an error had no effect. A failed cas that saw its expected value is a violation under
 //! [`FailedCas::Mismatch`]; otherwise it failed for another reason.
 
-use crate::history::input::model::Model;
+use crate::history::data_type::Model;
 
 /// The meaning of a failed cas that carries no `saw`, `mismatch` or error.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

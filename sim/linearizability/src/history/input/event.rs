@@ -5,9 +5,9 @@
 
 use std::fmt;
 
+use crate::history::data_type::DataType;
 use crate::history::input::edn::Edn;
 use crate::history::input::function::Function;
-use crate::history::input::model::DataType;
 use crate::history::input::time::Timestamp;
 use crate::history::input::transaction;
 use crate::history::recorded::Place;

@@ -1,6 +1,6 @@
 //! The function names of operations (Jepsen's `:f`), and the models that support each.
 
-use crate::history::input::model::DataType;
+use crate::history::data_type::DataType;
 
 /// The function of an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,7 +1,7 @@
 //! A history that has been read, with the conventions under which it is interpreted.
 
+use crate::history::data_type::DataType;
 use crate::history::input::convention::{Conventions, FailedCas, Nil};
-use crate::history::input::model::DataType;
 use crate::history::input::outcome::Reading;
 use crate::history::recorded::{History, Outcome};
 

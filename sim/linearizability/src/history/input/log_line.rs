@@ -4,10 +4,10 @@
 //! skipped. A line that resembles an operation but does not parse is an error, because skipping it
 //! could hide a violation.
 
+use crate::history::data_type::DataType;
 use crate::history::input::edn::{Edn, Reader};
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
-use crate::history::input::model::DataType;
 use crate::history::input::text::Line;
 use crate::history::input::transaction;
 

@@ -20,7 +20,7 @@ mod json;
 mod json_stream;
 mod loaded;
 mod log_line;
-mod model;
+
 mod operation_map;
 mod options;
 mod outcome;
@@ -40,11 +40,11 @@ use std::io::BufRead;
 
 use crate::history::recorded::History;
 
+pub use crate::history::data_type::{DataType, Model};
 pub use convention::{Conventions, FailedCas, Nil, Wanted};
 pub use error::InputError;
 pub use format::Format;
 pub use loaded::{Input, LoadedHistory};
-pub use model::{DataType, Model};
 pub use options::{ReadOptions, TimeField};
 pub use reader::HistoryReader;
 

@@ -1,11 +1,11 @@
 //! Parses Jepsen's operation maps, in EDN or JSON: `process`, `type`, `f`, `value` and optional
 //! fields. Unknown fields are ignored, so that other tools may add their own.
 
+use crate::history::data_type::DataType;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, Parsed, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::json::{self, Object};
-use crate::history::input::model::DataType;
 use crate::history::input::time::Timestamp;
 use crate::history::input::transaction;
 use crate::history::recorded::Place;

@@ -1,8 +1,8 @@
 //! Settings for reading a history.
 
+use crate::history::data_type::DataType;
 use crate::history::input::convention::Wanted;
 use crate::history::input::format::Format;
-use crate::history::input::model::DataType;
 
 /// Where the time of an event in a JSON or EDN map comes from.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -1,10 +1,10 @@
 //! Interprets the values of events: the arguments of an invocation and the result of a completion.
 
+use crate::history::data_type::DataType;
 use crate::history::input::convention::Nil;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
-use crate::history::input::model::DataType;
 use crate::history::input::transaction;
 use crate::history::recorded::{Asked, Outcome, Recorded};
 use crate::history::values::{ABSENT, Val, Values};

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::history::data_type::DataType;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
-use crate::history::input::model::DataType;
 use crate::history::input::outcome::{self, Reading};
 use crate::history::input::timeline::{ProcessOrder, Timeline};
 use crate::history::input::tuples::{self, Layout};

@@ -4,11 +4,11 @@
 //! Porcupine leaves `Input` and `Output` to the user. This module reads the usual shape, with an
 //! operation name, a key and a value. `etcd` reads the requests of etcd's robustness tests.
 
+use crate::history::data_type::DataType;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind, ProcessId};
 use crate::history::input::function::Function;
 use crate::history::input::json::{self, Object};
-use crate::history::input::model::DataType;
 use crate::history::input::time::Timestamp;
 
 const CALL: &[&str] = &["call", "calltime", "callns", "start", "starttime"];

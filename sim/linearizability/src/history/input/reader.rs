@@ -4,6 +4,7 @@ use std::io::BufRead;
 
 use serde_json::value::RawValue;
 
+use crate::history::data_type::DataType;
 use crate::history::input::builder::HistoryBuilder;
 use crate::history::input::edn::{self, Edn};
 use crate::history::input::error::InputError;
@@ -14,7 +15,6 @@ use crate::history::input::json::{self, Object};
 use crate::history::input::json_stream::JsonSplitter;
 use crate::history::input::loaded::LoadedHistory;
 use crate::history::input::log_line;
-use crate::history::input::model::DataType;
 use crate::history::input::operation_map::{self, Fields};
 use crate::history::input::options::{ReadOptions, TimeField};
 use crate::history::input::porcupine::{self, Interval};

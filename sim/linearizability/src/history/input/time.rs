@@ -3,7 +3,7 @@
 //! Decimal fractions are compared exactly, to 18 places. Rounding through `f64` would merge
 //! nanosecond timestamps.
 
-use toml::value::{Datetime, Offset};
+use toml_datetime::{Datetime, Offset};
 
 use crate::history::input::edn::Edn;
 use crate::history::input::json;

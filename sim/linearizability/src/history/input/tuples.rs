@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use crate::history::data_type::DataType;
 use crate::history::input::edn::Edn;
 use crate::history::input::event::{Event, Kind};
 use crate::history::input::function::Function;
-use crate::history::input::model::DataType;
 
 /// The layout of the `value` fields of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
