@@ -49,6 +49,23 @@ pub struct Judged {
     pub certified: bool,
 }
 
+impl Judged {
+    /// Returns the result for a verdict that one of the searches reached.
+    pub(crate) fn by_search(answer: Answer, part: Part, steps: u64) -> Self {
+        let method = match part {
+            Part::Breadth => Method::Search,
+            Part::Depth => Method::Depth,
+        };
+        Self {
+            answer,
+            method,
+            log: None,
+            steps,
+            certified: false,
+        }
+    }
+}
+
 /// The verdict on one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Answer {
@@ -206,14 +223,5 @@ pub(super) fn searched<K: Machine>(
         Ending::Stuck { .. } => Answer::NotLinearizable(None),
         Ending::Exhausted(reason) => Answer::Unknown(reason),
     };
-    Judged {
-        answer,
-        method: match found.part {
-            Part::Breadth => Method::Search,
-            Part::Depth => Method::Depth,
-        },
-        log: None,
-        steps: spent + found.steps,
-        certified: false,
-    }
+    Judged::by_search(answer, found.part, spent + found.steps)
 }

@@ -97,7 +97,7 @@ impl ByKey {
     }
 
     /// Builds the index from the group of each operation. Groups are numbered below `count`.
-    pub(super) fn grouped(groups: impl Iterator<Item = u32> + Clone, count: usize) -> Self {
+    pub(crate) fn grouped(groups: impl Iterator<Item = u32> + Clone, count: usize) -> Self {
         let mut starts = vec![0usize; count + 1];
         for group in groups.clone() {
             starts[group as usize + 1] += 1;
@@ -188,7 +188,7 @@ pub fn check(history: &History, budget: Budget) -> Report {
 }
 
 /// Calls `judge` on the keys in rounds under one budget, starting with the fewest operations.
-pub(super) fn over_keys(
+pub(crate) fn over_keys(
     by_key: &ByKey,
     budget: Budget,
     judge: &mut dyn FnMut(u32, Budget) -> Judged,

@@ -46,11 +46,29 @@ pub fn both<K: Machine>(
     events: &[u32],
     budget: Budget,
 ) -> Searched {
-    let line = Line { steps, events };
-    match widest(steps, events) {
-        0..=64 => turns::<K, [u64; 1]>(machine, line, 64, budget),
-        65..=256 => turns::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, budget),
-        places => turns::<_, Vec<u64>>(&mut DynMachine(machine), line, places, budget),
+    dispatch_on_width(machine, Line { steps, events }, Remember::Verdict, budget)
+}
+
+/// Like [`both`], but the result always has an order, at the memory cost of [`Remember::Order`].
+pub(crate) fn both_with_order<K: Machine>(
+    machine: &mut K,
+    steps: &[Step],
+    events: &[u32],
+    budget: Budget,
+) -> Searched {
+    dispatch_on_width(machine, Line { steps, events }, Remember::Order, budget)
+}
+
+fn dispatch_on_width<K: Machine>(
+    machine: &mut K,
+    line: Line<'_>,
+    remember: Remember,
+    budget: Budget,
+) -> Searched {
+    match widest(line.steps, line.events) {
+        0..=64 => turns::<K, [u64; 1]>(machine, line, 64, remember, budget),
+        65..=256 => turns::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, remember, budget),
+        places => turns::<_, Vec<u64>>(&mut DynMachine(machine), line, places, remember, budget),
     }
 }
 
@@ -58,9 +76,10 @@ fn turns<K: Machine, M: Mask>(
     machine: &mut K,
     line: Line<'_>,
     places: usize,
+    remember: Remember,
     budget: Budget,
 ) -> Searched {
-    let mut breadth = Search::<K, M>::new(machine, line, places, Remember::Verdict, budget);
+    let mut breadth = Search::<K, M>::new(machine, line, places, remember, budget);
     let mut depth: Option<Depth<'_, M>> = None;
     let mut exhausted = [None; 2];
     loop {
@@ -94,9 +113,8 @@ fn turns<K: Machine, M: Mask>(
             // The searches share the machine, so count its memory only once.
             let breadth_bytes = breadth.bytes() - breadth.machine.bytes();
             let left = budget.bytes.saturating_sub(breadth_bytes);
-            let depth = depth.get_or_insert_with(|| {
-                Depth::new(breadth.machine, line, places, Remember::Verdict, budget)
-            });
+            let depth = depth
+                .get_or_insert_with(|| Depth::new(breadth.machine, line, places, remember, budget));
             depth.budget = Budget {
                 steps: budget.steps.saturating_sub(breadth.work),
                 bytes: if exhausted[0].is_none() {
