@@ -155,7 +155,7 @@ impl<K: Machine> Machine for InTurn<'_, K> {
 mod tests {
     use std::cell::RefCell;
 
-    use proptest::test_runner::{Config, TestRunner};
+    use proptest::test_runner::TestRunner;
 
     use super::*;
     use crate::checker::answer::explain;
@@ -163,7 +163,7 @@ mod tests {
     use crate::checker::check::{Verdict, check};
     use crate::checker::models::check_model;
     use crate::checker::tests::registers::recorded;
-    use crate::checker::tests::small_registers::{Drawn, Shape, drawn, small};
+    use crate::checker::tests::small_registers::{Drawn, Shape, drawn, fast_config, small};
     use crate::history::input::{Format, Model, read};
     use crate::history::recorded::{NEVER, What};
     use crate::history::values::{ABSENT, Val};
@@ -285,10 +285,7 @@ mod tests {
             // Counts of histories: linearizable, not linearizable, and violating only program
             // order.
             let seen = RefCell::new([0; 3]);
-            let mut runner = TestRunner::new(Config {
-                failure_persistence: None,
-                ..Config::with_cases(10_000)
-            });
+            let mut runner = TestRunner::new(fast_config(10_000));
             let tried = runner.run(&drawn(8), |drawn| {
                 let (drawn, processes) = assign_to_three_clients(&drawn);
                 let small = small(&drawn, shape, true);

@@ -3,7 +3,9 @@
 use proptest::prelude::*;
 
 use crate::checker::partition::Timed;
-use crate::checker::tests::small_registers::{Shape, Small, brute_force, drawn, small};
+use crate::checker::tests::small_registers::{
+    Shape, Small, brute_force, drawn, fast_config, small,
+};
 use crate::custom::history::OperationId;
 use crate::history::recorded::{NEVER, What};
 use crate::history::values::{ABSENT, Val};
@@ -164,11 +166,7 @@ fn agrees_with_brute_force(keys: &[Small; 2], model: &Registers) -> bool {
 fn results_agree_with_brute_force() {
     for shape in [Shape::Register, Shape::Appends, Shape::Unique] {
         let verdicts = std::cell::RefCell::new([0; 2]);
-        let config = ProptestConfig {
-            failure_persistence: None,
-            ..ProptestConfig::with_cases(3_000)
-        };
-        proptest!(config, |(first in drawn(8), second in drawn(5))| {
+        proptest!(fast_config(3_000), |(first in drawn(8), second in drawn(5))| {
             let keys = [small(&first, shape, true), small(&second, shape, true)];
             for gives_guarantees in [false, true] {
                 let verdict = agrees_with_brute_force(&keys, &Registers { gives_guarantees });

@@ -1,7 +1,5 @@
 //! Compares the verdicts on counters and on drained queues with brute force.
 
-use std::collections::VecDeque;
-
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::{Rng, SeedableRng};
 use serde_json::{Value, json};
@@ -25,29 +23,37 @@ struct Operation {
     call: i64,
     /// `None` if the outcome is unknown.
     ret: Option<i64>,
-    steps: VecDeque<Step>,
+    steps: Vec<Step>,
 }
 
-fn has_order(operations: &[Operation], sum: i64, queue: &VecDeque<i64>) -> bool {
-    let unfinished = operations
-        .iter()
-        .filter(|operation| !operation.steps.is_empty());
-    let Some(deadline) = unfinished.filter_map(|operation| operation.ret).min() else {
+/// Returns whether the remaining steps are linearizable, by trying every order. `done` counts the
+/// steps of each operation that are already linearized.
+fn has_order(operations: &[Operation], done: &mut [usize], sum: i64, queue: &[i64]) -> bool {
+    let unfinished =
+        (operations.iter().zip(&*done)).filter(|(operation, done)| **done < operation.steps.len());
+    let Some(deadline) = unfinished.filter_map(|(operation, _)| operation.ret).min() else {
         return true;
     };
-    (0..operations.len())
-        .filter(|at| operations[*at].call <= deadline)
-        .any(|at| {
-            let (mut rest, mut sum, mut queue) = (operations.to_vec(), sum, queue.clone());
-            match rest[at].steps.pop_front() {
-                Some(Step::Add(amount)) => sum += amount,
-                Some(Step::Enqueue(value)) => queue.push_back(value),
-                Some(Step::Read(value)) if value == sum => {}
-                Some(Step::Dequeue(value)) if value == queue.pop_front() => {}
-                _ => return false,
+    operations.iter().enumerate().any(|(at, operation)| {
+        let longer;
+        let (sum, queue) = match operation.steps.get(done[at]) {
+            _ if operation.call > deadline => return false,
+            Some(Step::Add(amount)) => (sum + amount, queue),
+            Some(Step::Enqueue(value)) => {
+                longer = [queue, &[*value]].concat();
+                (sum, &longer[..])
             }
-            has_order(&rest, sum, &queue)
-        })
+            Some(Step::Read(value)) if *value == sum => (sum, queue),
+            Some(Step::Dequeue(value)) if value.as_ref() == queue.first() => {
+                (sum, queue.get(1..).unwrap_or_default())
+            }
+            _ => return false,
+        };
+        done[at] += 1;
+        let found = has_order(operations, done, sum, queue);
+        done[at] -= 1;
+        found
+    })
 }
 
 fn is_linearizable(operations: &[Operation], data_type: DataType) -> bool {
@@ -115,15 +121,11 @@ fn agrees_with_brute_force(data_type: DataType, draw: impl Fn(Below<'_>) -> Vec<
                 let changes = matches!(steps[0], Step::Add(_) | Step::Enqueue(_));
                 let call = below(10) + if changes { 0 } else { 3 };
                 let ret = (!changes || below(4) > 0).then(|| call + below(8));
-                Operation {
-                    call,
-                    ret,
-                    steps: steps.into(),
-                }
+                Operation { call, ret, steps }
             };
             with_rng(!seed, &draw).into_iter().map(timed).collect()
         });
-        let expected = has_order(&operations, 0, &VecDeque::new());
+        let expected = has_order(&operations, &mut vec![0; operations.len()], 0, &[]);
         assert_eq!(
             is_linearizable(&operations, data_type),
             expected,

@@ -4,7 +4,7 @@
 use std::cell::RefCell;
 
 use proptest::prelude::*;
-use proptest::test_runner::{Config, TestRunner};
+use proptest::test_runner::TestRunner;
 
 use crate::checker::budget::Budget;
 use crate::checker::chain::{Answer, Method, judge};
@@ -21,7 +21,9 @@ use crate::checker::repair::repair;
 use crate::checker::restriction::{certified, refuted};
 use crate::checker::search::{Ending, Remember, search};
 use crate::checker::tests::exact_machine::ExactMachine;
-use crate::checker::tests::small_registers::{Drawn, Shape, Small, brute_force, drawn, small};
+use crate::checker::tests::small_registers::{
+    Drawn, Shape, Small, brute_force, drawn, fast_config, small,
+};
 use crate::checker::witness::{Refuted, log_order, replay};
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
@@ -476,10 +478,7 @@ fn read_is_ordered_after_the_write_at_the_same_log_position() {
 fn against_brute_force(shape: Shape, cases: u32, max_operations: usize) -> Seen {
     let seen = RefCell::new(Seen::default());
     for mostly_correct in [true, false] {
-        let mut runner = TestRunner::new(Config {
-            failure_persistence: None,
-            ..Config::with_cases(cases / 2)
-        });
+        let mut runner = TestRunner::new(fast_config(cases / 2));
         let tried = runner.run(&drawn(max_operations), |drawn| {
             check_all_algorithms(&drawn, shape, mostly_correct, &mut seen.borrow_mut())
         });

@@ -4,10 +4,21 @@
 //! histories are linearizable, and many of the others only narrowly fail.
 
 use proptest::prelude::*;
+use proptest::test_runner::RngAlgorithm;
 
 use crate::checker::partition::Timed;
 use crate::history::recorded::{NEVER, What};
 use crate::history::values::{ABSENT, Val, Values};
+
+/// Returns the configuration for a property test with many cases. The default RNG, ChaCha, is very
+/// slow in a debug build.
+pub fn fast_config(cases: u32) -> ProptestConfig {
+    ProptestConfig {
+        failure_persistence: None,
+        rng_algorithm: RngAlgorithm::XorShift,
+        ..ProptestConfig::with_cases(cases)
+    }
+}
 
 /// The random parameters of one operation.
 #[derive(Clone, Copy, Debug)]
