@@ -1,17 +1,15 @@
-//! The depth-first search: one order at a time, as far as it goes.
+//! The memoised depth-first search (Wing and Gong, 1993; Lowe, 2017).
 //!
-//! It walks over the same configurations as `search`, with the same rules about what need not be
-//! tried, but follows one until it ends or is stuck, and remembers every configuration that it met
-//! at each return, so that none is followed twice (Wing and Gong, 1993; Lowe, 2017). Where a
-//! history is linearizable and many operations are pending, most orders lead to the end, and one is
-//! enough; where it is not, everything has to be tried, and `search` forgets more. Memory is that
-//! of everything that was tried.
+//! It uses the configurations and pruning rules of the [breadth-first search](super::search), but
+//! follows one order until it succeeds or gets stuck. It is fast on a linearizable history with
+//! many pending operations, where most orders succeed. On a non-linearizable history it must try
+//! every order, and it needs more memory, because it keeps every configuration that it has visited.
 //!
-//! Of the operations that may come next those are tried first after which the one that must return
-//! next is possible, then those that must return soonest, then the unknown ones.
+//! It first tries the candidates that make the next returning operation legal. Within each group it
+//! tries completed operations by earliest return, then indeterminate operations.
 
 use crate::checker::budget::{Budget, Exhausted};
-use crate::checker::machine::Machine;
+use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::{Mask, next_common};
 use crate::checker::partition::{OPEN, Step};
 use crate::checker::path::Path;
@@ -21,38 +19,38 @@ use crate::checker::used::UsedSets;
 use crate::history::spec::Effect;
 use crate::history::table::{Table, mix};
 
-/// A configuration that waits for the operation whose return stands at `place`.
+/// A configuration that must linearize the operation whose return is at position `place`.
 #[derive(Clone)]
 struct Waiting<M> {
     configuration: Configuration<M>,
-    /// Nobody saw its state.
+    /// Whether no operation has observed the effect of the latest optional step.
     fresh: bool,
     place: u32,
 }
 
-/// What is left to be tried.
+/// An untried branch of the search.
 #[derive(Clone, Copy)]
 struct Pending {
-    /// How many configurations are above it: of the last of them an operation is tried.
+    /// The length of `above` when the branch was created. The branch starts from its last entry.
     depth: usize,
-    /// The operation; none: the last that is set aside is gone on with.
+    /// The operation to linearize, or `None` to resume the last configuration in `aside`.
     operation: Option<u32>,
 }
 
 pub(super) struct Depth<'s, M> {
     steps: &'s [Step],
     events: &'s [u32],
-    /// By operation of known outcome: its place in the window.
+    /// The window index of each completed operation.
     spots: Vec<u32>,
-    /// By place in the window: the open operation there.
+    /// The pending operation at each window index, or [`OPEN`] if the index is free.
     window: Vec<u32>,
-    /// The next event of the window.
+    /// The position of the first event that `window` does not reflect yet.
     at: usize,
     readers: M,
     total: M,
     blind: M,
     dependent: M,
-    /// Unknown operations that do the same, in the order of their calls.
+    /// Groups of interchangeable indeterminate operations, each in call order.
     classes: Vec<Vec<u32>>,
     used: UsedSets,
     above: Vec<Waiting<M>>,
@@ -61,18 +59,19 @@ pub(super) struct Depth<'s, M> {
     seen: Table,
     seen_list: Pile<Waiting<M>>,
     path: Path,
-    /// The latest place at which anything waited.
+    /// The furthest event position that any configuration has reached.
     furthest: u32,
-    /// The path up to there, and its order once that path is left.
+    /// The path node that reached `furthest`, and its order once the search has backtracked from
+    /// it.
     longest: (u32, Option<Vec<u32>>),
-    /// Whether the longest order of a history that is not linearizable is wanted.
+    /// Whether to return the longest partial order of a non-linearizable history.
     remember: Remember,
     work: u64,
     pub(super) budget: Budget,
     places: usize,
 }
 
-/// Searches from the start to the end, depth first and alone.
+/// Runs the depth-first search over `events`.
 pub fn depth_first<K: Machine>(
     machine: &mut K,
     steps: &[Step],
@@ -87,18 +86,18 @@ pub fn depth_first<K: Machine>(
     ) -> Ending {
         Depth::<M>::new(machine, line, places, Remember::Order, budget)
             .advance(machine, u64::MAX)
-            .expect("no search does so many steps")
+            .expect("a search ends before 2^64 steps")
     }
     let line = Line { steps, events };
     match widest(steps, events) {
         0..=64 => run::<K, [u64; 1]>(machine, line, 64, budget),
-        65..=256 => run::<K, [u64; 4]>(machine, line, 256, budget),
-        places => run::<K, Vec<u64>>(machine, line, places, budget),
+        65..=256 => run::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, budget),
+        places => run::<_, Vec<u64>>(&mut DynMachine(machine), line, places, budget),
     }
 }
 
 impl<'s, M: Mask> Depth<'s, M> {
-    /// Begins at the start of the history.
+    /// Creates a search that starts at the first event.
     pub(super) fn new<K: Machine>(
         machine: &mut K,
         line: Line<'s>,
@@ -149,18 +148,21 @@ impl<'s, M: Mask> Depth<'s, M> {
         }
     }
 
-    /// Goes on until it has done so many steps in all; none if it has not ended by then.
+    /// Runs until the total step count exceeds `until`. Returns `None` if the search has not ended.
     pub(super) fn advance<K: Machine>(&mut self, machine: &mut K, until: u64) -> Option<Ending> {
         while let Some(Pending { depth, operation }) = self.pending.pop() {
             self.above.truncate(depth);
-            let passed = match operation {
+            let reached_end = match operation {
                 None => {
-                    let there = self.aside.pop().expect("one is set aside for each");
-                    self.go_on(machine, there)
+                    let node = self
+                        .aside
+                        .pop()
+                        .expect("each deferred branch has a configuration");
+                    self.go_on(machine, node)
                 }
                 Some(operation) => self.take(machine, operation),
             };
-            if passed {
+            if reached_end {
                 let path = self.path.last();
                 let order = self.path.order(path, self.steps, OPEN, machine);
                 return Some(Ending::Linearizable { order });
@@ -183,12 +185,12 @@ impl<'s, M: Mask> Depth<'s, M> {
         })
     }
 
-    /// The steps that it has done.
+    /// Returns the number of steps so far.
     pub(super) fn work(&self) -> u64 {
         self.work
     }
 
-    /// Gives its memory back; it does not go on after that.
+    /// Frees the memory of the search, which must not be advanced afterwards.
     pub(super) fn forget_everything(&mut self) {
         self.above = Vec::new();
         self.aside = Vec::new();
@@ -199,7 +201,7 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.path = Path::default();
     }
 
-    /// What everything that it remembers takes, and the room for more.
+    /// Returns the memory use in bytes, including spare capacity.
     pub(super) fn bytes(&self) -> usize {
         let held = self.above.len() + self.aside.len() + self.seen_list.len();
         held * 2 * M::heap(self.places)
@@ -212,7 +214,7 @@ impl<'s, M: Mask> Depth<'s, M> {
             + self.path.bytes()
     }
 
-    /// Goes back to a number of the path. The longest order is put down before it is lost.
+    /// Backtracks to the node `path`. Saves the longest order first if its nodes would be removed.
     fn leave<K: Machine>(&mut self, machine: &K, path: u32) {
         let (longest, order) = &mut self.longest;
         if self.remember == Remember::Order && order.is_none() && path < *longest {
@@ -224,130 +226,132 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.path.truncate(path);
     }
 
-    /// Tries an operation as the next of the last configuration above. Whether the end was reached.
+    /// Linearizes `operation` in the last configuration of `above`. Returns whether the search
+    /// reached the end of the history.
     fn take<K: Machine>(&mut self, machine: &mut K, operation: u32) -> bool {
-        let here = self.above.last().expect("it is tried of one").clone();
-        self.leave(machine, here.configuration.path);
-        self.seek(machine, here.place as usize);
-        let last = self.events[here.place as usize] / 2;
-        let spot = self.spots[last as usize] as usize;
-        let Some((mut there, served)) = self.apply(machine, &here, operation) else {
+        let current = self.above.last().expect("a branch has a parent").clone();
+        self.leave(machine, current.configuration.path);
+        self.seek(machine, current.place as usize);
+        let last = self.events[current.place as usize] / 2;
+        let window_index = self.spots[last as usize] as usize;
+        let Some((mut node, observed)) = self.apply(machine, &current, operation) else {
             return false;
         };
-        if operation == last || self.readers.has(spot) && there.done.has(spot) {
-            there.done.remove(spot);
-            there.undone.remove(spot);
-            let there = Waiting {
-                configuration: there,
+        if operation == last || self.readers.has(window_index) && node.done.has(window_index) {
+            node.done.remove(window_index);
+            node.undone.remove(window_index);
+            let node = Waiting {
+                configuration: node,
                 fresh: false,
-                place: here.place + 1,
+                place: current.place + 1,
             };
-            return self.go_on(machine, there);
+            return self.go_on(machine, node);
         }
-        // An operation that is possible in every state, or need not be used, is of no use where it
-        // is overwritten unseen.
-        let hidden = self.steps[operation as usize].ret == OPEN
+        // An operation that is indeterminate or legal in every state is only worth linearizing here
+        // if its effect is observed before it is overwritten.
+        let needs_observer = self.steps[operation as usize].ret == OPEN
             || machine.effect(operation) != Effect::Partial;
         self.wait(
             machine,
             Waiting {
-                configuration: there,
-                fresh: hidden && !served,
-                place: here.place,
+                configuration: node,
+                fresh: needs_observer && !observed,
+                place: current.place,
             },
         );
         false
     }
 
-    /// The configuration after an operation took effect, and whether a waiting reader saw its
-    /// state.
+    /// Returns the configuration after linearizing `operation`, and whether a pending read observed
+    /// the new state.
     fn apply<K: Machine>(
         &mut self,
         machine: &mut K,
-        here: &Waiting<M>,
+        current: &Waiting<M>,
         operation: u32,
     ) -> Option<(Configuration<M>, bool)> {
         self.work += 1;
-        let state = machine.step(here.configuration.state, operation, here.place)?;
-        let mut there = here.configuration.clone();
-        there.state = state;
+        let state = machine.step(current.configuration.state, operation, current.place)?;
+        let mut node = current.configuration.clone();
+        node.state = state;
         if self.steps[operation as usize].ret == OPEN {
-            there.used = self.used.with(there.used, operation);
+            node.used = self.used.with(node.used, operation);
         } else {
-            let spot = self.spots[operation as usize] as usize;
-            there.done.add(spot);
-            if !self.readers.has(spot) {
-                there.undone.remove(spot);
+            let window_index = self.spots[operation as usize] as usize;
+            node.done.add(window_index);
+            if !self.readers.has(window_index) {
+                node.undone.remove(window_index);
             }
         }
-        there.path = self.path.push(there.path, operation, here.place);
+        node.path = self.path.push(node.path, operation, current.place);
         if machine.effect(operation) == Effect::Blind {
-            let undone = there.undone.clone();
-            there.done.add_common(&undone, &self.total);
+            let undone = node.undone.clone();
+            node.done.add_common(&undone, &self.total);
         }
-        let mut served = false;
+        let mut observed = false;
         let mut from = 0;
-        while let Some(reader) = self.readers.next(&there.done, from) {
+        while let Some(reader) = self.readers.next(&node.done, from) {
             from = reader + 1;
             self.work += 1;
             let operation = self.window[reader];
-            if machine.step(state, operation, here.place).is_some() {
-                there.done.add(reader);
-                served = true;
-                there.path = self.path.push(there.path, operation, here.place);
+            if machine.step(state, operation, current.place).is_some() {
+                node.done.add(reader);
+                observed = true;
+                node.path = self.path.push(node.path, operation, current.place);
             }
         }
-        Some((there, served))
+        Some((node, observed))
     }
 
-    /// Passes calls, and returns of what has taken effect. Whether the end was reached.
-    fn go_on<K: Machine>(&mut self, machine: &mut K, mut there: Waiting<M>) -> bool {
-        self.leave(machine, there.configuration.path);
-        self.seek(machine, there.place as usize);
+    /// Advances over calls and over the returns of linearized operations. Returns whether the
+    /// search reached the end of the history.
+    fn go_on<K: Machine>(&mut self, machine: &mut K, mut node: Waiting<M>) -> bool {
+        self.leave(machine, node.configuration.path);
+        self.seek(machine, node.place as usize);
         while let Some(event) = self.events.get(self.at) {
             self.work += 1;
             let operation = event / 2;
             let known = self.steps[operation as usize].ret != OPEN;
-            let spot = self.spots[operation as usize] as usize;
+            let window_index = self.spots[operation as usize] as usize;
             if event % 2 == 0 {
                 let now = place(self.at);
                 self.forward(machine);
-                let configuration = &mut there.configuration;
+                let configuration = &mut node.configuration;
                 if known {
-                    configuration.undone.add(spot);
+                    configuration.undone.add(window_index);
                 }
                 if known
-                    && self.readers.has(spot)
+                    && self.readers.has(window_index)
                     && machine.step(configuration.state, operation, now).is_some()
                 {
-                    configuration.done.add(spot);
+                    configuration.done.add(window_index);
                     configuration.path = self.path.push(configuration.path, operation, now);
                 }
                 continue;
             }
-            there.place = place(self.at);
-            self.forget(machine, &mut there);
-            let configuration = &mut there.configuration;
-            configuration.state = machine.settle(configuration.state, there.place);
-            if !configuration.done.has(spot) {
-                self.wait(machine, there);
+            node.place = place(self.at);
+            self.forget(machine, &mut node);
+            let configuration = &mut node.configuration;
+            configuration.state = machine.settle(configuration.state, node.place);
+            if !configuration.done.has(window_index) {
+                self.wait(machine, node);
                 return false;
             }
-            if configuration.undone.has(spot) && !self.readers.has(spot) {
-                // It may be regarded as not done as well.
-                self.aside_until_it_returns(&there);
+            if configuration.undone.has(window_index) && !self.readers.has(window_index) {
+                // The operation may also be treated as not yet linearized.
+                self.aside_until_it_returns(&node);
             }
-            there.configuration.done.remove(spot);
-            there.configuration.undone.remove(spot);
+            node.configuration.done.remove(window_index);
+            node.configuration.undone.remove(window_index);
             self.forward(machine);
         }
         true
     }
 
-    /// Sets a configuration aside in which the operation that returns has not taken effect yet.
-    fn aside_until_it_returns(&mut self, there: &Waiting<M>) {
-        let mut other = there.clone();
-        let operation = self.events[there.place as usize] / 2;
+    /// Defers the alternative in which the returning operation has not been linearized yet.
+    fn aside_until_it_returns(&mut self, node: &Waiting<M>) {
+        let mut other = node.clone();
+        let operation = self.events[node.place as usize] / 2;
         other
             .configuration
             .done
@@ -359,72 +363,70 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.aside.push(other);
     }
 
-    /// Unknown operations that no longer matter are as good as unused.
-    fn forget<K: Machine>(&mut self, machine: &K, there: &mut Waiting<M>) {
-        let idle = |operation: u32| machine.idle(operation, there.place);
-        let used = self.used.get(there.configuration.used);
+    /// Removes the indeterminate operations that no longer matter from the configuration's used
+    /// set.
+    fn forget<K: Machine>(&mut self, machine: &K, node: &mut Waiting<M>) {
+        let idle = |operation: u32| machine.idle(operation, node.place);
+        let used = self.used.get(node.configuration.used);
         if used.iter().any(|operation| idle(*operation)) {
             let used: Vec<u32> = used.into();
-            there.configuration.used = self.used.without(&used, idle);
+            node.configuration.used = self.used.without(&used, idle);
         }
     }
 
-    /// Puts a configuration above, with everything that may come next, if it is new.
-    fn wait<K: Machine>(&mut self, machine: &mut K, there: Waiting<M>) {
-        let now = there.place;
+    /// Pushes a configuration and a branch for each candidate, unless it was visited before.
+    fn wait<K: Machine>(&mut self, machine: &mut K, node: Waiting<M>) {
+        let now = node.place;
         if self.furthest < now {
             self.furthest = now;
-            self.longest = (there.configuration.path, None);
+            self.longest = (node.configuration.path, None);
         }
-        if !self.unseen(&there) {
+        if !self.unseen(&node) {
             return;
         }
         let last = self.events[now as usize] / 2;
-        let spot = self.spots[last as usize] as usize;
-        let last_is_blind = self.blind.has(spot);
-        let state = there.configuration.state;
-        // The best last, for it is tried first.
-        let mut next: Vec<(bool, u32, u32)> = Vec::new();
-        // Each is compared with what is open.
+        let window_index = self.spots[last as usize] as usize;
+        let last_is_blind = self.blind.has(window_index);
+        let state = node.configuration.state;
+        let mut next: Vec<Candidate> = Vec::new();
+        // Each candidate is compared with every pending operation.
         let cost = 1 + compared(self.window.len());
         for class in 0..self.classes.len() {
             self.work += cost;
-            let Some(operation) = self.unused(machine, &there, class) else {
+            let Some(operation) = self.unused(machine, &node, class) else {
                 continue;
             };
             let blind = machine.effect(operation) == Effect::Blind;
-            if blind && there.fresh {
+            if blind && node.fresh {
                 continue;
             }
-            let Some(leads) = machine.step(state, operation, now) else {
+            let Some(next_state) = machine.step(state, operation, now) else {
                 continue;
             };
-            if !blind && leads == state {
+            if !blind && next_state == state {
                 continue;
             }
-            let serves = machine.step(leads, last, now).is_some();
-            next.push((serves, OPEN, operation));
+            let enables_last = machine.step(next_state, last, now).is_some();
+            next.push((enables_last, OPEN, operation));
         }
-        let blind = if there.fresh { None } else { Some(&self.blind) };
+        let blind = if node.fresh { None } else { Some(&self.blind) };
         for set in blind.into_iter().chain([&self.dependent]) {
             let mut from = 0;
-            while let Some(other) = next_common(&there.configuration.undone, set, from) {
+            while let Some(other) = next_common(&node.configuration.undone, set, from) {
                 from = other + 1;
                 self.work += cost;
-                if other == spot || self.has_earlier_twin(machine, &there, other) {
+                if other == window_index || self.has_earlier_twin(machine, &node, other) {
                     continue;
                 }
                 let operation = self.window[other];
-                if let Some(leads) = machine.step(state, operation, now) {
-                    let serves = machine.step(leads, last, now).is_some();
-                    next.push((serves, self.steps[operation as usize].ret, operation));
+                if let Some(next_state) = machine.step(state, operation, now) {
+                    let enables_last = machine.step(next_state, last, now).is_some();
+                    next.push((enables_last, self.steps[operation as usize].ret, operation));
                 }
             }
         }
-        next.sort_by_key(|(serves, ret, operation)| {
-            (*serves, u32::MAX - ret, u32::MAX - operation)
-        });
-        self.above.push(there);
+        sort_best_last(&mut next);
+        self.above.push(node);
         let depth = self.above.len();
         let fresh = self.above[depth - 1].fresh;
         self.pending.extend(next.iter().map(|next| Pending {
@@ -439,26 +441,25 @@ impl<'s, M: Mask> Depth<'s, M> {
         }
     }
 
-    /// The unknown operation of a class to be used next: the earliest, unless one that does the
-    /// same must take effect anyway.
-    fn unused<K: Machine>(&self, machine: &K, there: &Waiting<M>, class: usize) -> Option<u32> {
+    /// Returns the earliest unused indeterminate operation of a class. Returns `None` if it is not
+    /// available, or if an interchangeable completed operation must be linearized anyway.
+    fn unused<K: Machine>(&self, machine: &K, node: &Waiting<M>, class: usize) -> Option<u32> {
         let class = &self.classes[class];
-        let used = there.configuration.used;
+        let used = node.configuration.used;
         let first = if used == 0 {
             0
         } else {
             class.partition_point(|operation| self.used.has(used, *operation))
         };
         let operation = *class.get(first)?;
-        if self.steps[operation as usize].call > there.place || machine.idle(operation, there.place)
-        {
+        if self.steps[operation as usize].call > node.place || machine.idle(operation, node.place) {
             return None;
         }
         for set in [&self.blind, &self.dependent] {
             let mut from = 0;
-            while let Some(spot) = next_common(&there.configuration.undone, set, from) {
-                from = spot + 1;
-                if machine.alike(self.window[spot], operation) {
+            while let Some(window_index) = next_common(&node.configuration.undone, set, from) {
+                from = window_index + 1;
+                if machine.alike(self.window[window_index], operation) {
                     return None;
                 }
             }
@@ -466,17 +467,22 @@ impl<'s, M: Mask> Depth<'s, M> {
         Some(operation)
     }
 
-    /// Whether an operation that does the same, is just as undone, and must return earlier is open.
-    fn has_earlier_twin<K: Machine>(&self, machine: &K, there: &Waiting<M>, spot: usize) -> bool {
-        let Configuration { done, undone, .. } = &there.configuration;
-        let operation = self.window[spot];
+    /// Returns whether an interchangeable pending operation with the same bits returns earlier.
+    fn has_earlier_twin<K: Machine>(
+        &self,
+        machine: &K,
+        node: &Waiting<M>,
+        window_index: usize,
+    ) -> bool {
+        let Configuration { done, undone, .. } = &node.configuration;
+        let operation = self.window[window_index];
         for set in [&self.blind, &self.dependent] {
             let mut from = 0;
             while let Some(other) = next_common(undone, set, from) {
                 from = other + 1;
                 let twin = self.window[other];
                 if self.steps[twin as usize].ret < self.steps[operation as usize].ret
-                    && done.has(other) == done.has(spot)
+                    && done.has(other) == done.has(window_index)
                     && machine.alike(twin, operation)
                 {
                     return true;
@@ -486,28 +492,29 @@ impl<'s, M: Mask> Depth<'s, M> {
         false
     }
 
-    fn unseen(&mut self, there: &Waiting<M>) -> bool {
+    fn unseen(&mut self, node: &Waiting<M>) -> bool {
         let hash = mix(
-            there.configuration.hash(),
-            u64::from(there.place) * 2 + u64::from(there.fresh),
+            node.configuration.hash(),
+            u64::from(node.place) * 2 + u64::from(node.fresh),
         );
         let list = &self.seen_list;
         let same = |at: u32| {
             let seen = &list[at as usize];
-            seen.place == there.place
-                && seen.fresh == there.fresh
-                && seen.configuration.same(&there.configuration)
+            seen.place == node.place
+                && seen.fresh == node.fresh
+                && seen.configuration.same(&node.configuration)
         };
         if self.seen.find(hash, same).is_some() {
             return false;
         }
-        let number = u32::try_from(list.len()).expect("the budget ends long before 2^32");
+        let number =
+            u32::try_from(list.len()).expect("the budget ends long before 2^32 configurations");
         self.seen.insert(hash, number);
-        self.seen_list.push(there.clone());
+        self.seen_list.push(node.clone());
         true
     }
 
-    /// Moves the window to the moment before an event.
+    /// Moves the window to just before the event at position `at`.
     fn seek<K: Machine>(&mut self, machine: &K, at: usize) {
         while self.at < at {
             self.forward(machine);
@@ -523,44 +530,54 @@ impl<'s, M: Mask> Depth<'s, M> {
         self.at += 1;
     }
 
-    /// An event, forwards or backwards.
+    /// Applies the event at position `at` to the window, or undoes it.
     fn pass<K: Machine>(&mut self, machine: &K, at: usize, forwards: bool) {
         let event = self.events[at];
         let operation = event / 2;
         if self.steps[operation as usize].ret == OPEN {
             return;
         }
-        let spot = self.spots[operation as usize] as usize;
+        let window_index = self.spots[operation as usize] as usize;
         if event.is_multiple_of(2) != forwards {
-            self.window[spot] = OPEN;
+            self.window[window_index] = OPEN;
             for set in [
                 &mut self.readers,
                 &mut self.total,
                 &mut self.blind,
                 &mut self.dependent,
             ] {
-                set.remove(spot);
+                set.remove(window_index);
             }
             return;
         }
-        self.window[spot] = operation;
+        self.window[window_index] = operation;
         let effect = machine.effect(operation);
         match effect {
-            Effect::Read => self.readers.add(spot),
-            Effect::Blind => self.blind.add(spot),
-            Effect::Total | Effect::Partial => self.dependent.add(spot),
+            Effect::Read => self.readers.add(window_index),
+            Effect::Blind => self.blind.add(window_index),
+            Effect::Total | Effect::Partial => self.dependent.add(window_index),
         }
         if matches!(effect, Effect::Blind | Effect::Total) {
-            self.total.add(spot);
+            self.total.add(window_index);
         }
     }
 }
 
-fn place(at: usize) -> u32 {
-    u32::try_from(at).expect("places have 32 bits")
+/// Whether an operation makes the returning one legal, its return position, and its id.
+type Candidate = (bool, u32, u32);
+
+/// Sorts the best candidate last, because branches are popped from a stack.
+fn sort_best_last(candidates: &mut [Candidate]) {
+    candidates.sort_unstable_by_key(|(enables_last, ret, operation)| {
+        (*enables_last, u32::MAX - ret, u32::MAX - operation)
+    });
 }
 
-/// By operation of known outcome: its place in the window; and how many places there are.
+fn place(at: usize) -> u32 {
+    u32::try_from(at).expect("event positions fit in 32 bits")
+}
+
+/// Returns the window index of each completed operation, and the size of the window.
 fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
     let mut spots = vec![0; steps.len()];
     let mut free = Vec::new();
@@ -579,7 +596,7 @@ fn spots(steps: &[Step], events: &[u32]) -> (Vec<u32>, usize) {
     (spots, places as usize)
 }
 
-/// The unknown operations that change something, by what they do.
+/// Groups the indeterminate operations that can change the state into interchangeable classes.
 fn classes<K: Machine>(machine: &K, steps: &[Step]) -> Vec<Vec<u32>> {
     let mut classes: Vec<Vec<u32>> = Vec::new();
     for (operation, step) in (0u32..).zip(steps) {

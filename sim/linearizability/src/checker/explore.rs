@@ -1,5 +1,8 @@
-//! One return within the general search: every order of open operations that ends with the one that
-//! returns.
+//! The step of the breadth-first search that handles one return: it tries every order of pending
+//! operations that ends with the returning one.
+//!
+//! A configuration is *unobserved* if no operation has seen the effect of its latest optional step.
+//! A blind write is not tried from there, because the same result is reachable without that step.
 
 use crate::checker::budget::Exhausted;
 use crate::checker::machine::Machine;
@@ -7,47 +10,48 @@ use crate::checker::mask::{Mask, next_common};
 use crate::checker::search::{Configuration, Progress, Search, compared};
 use crate::history::spec::Effect;
 
-/// An open operation that may take effect next.
+/// A pending operation that may be linearized next.
 #[derive(Clone, Copy)]
 enum Candidate {
-    /// At this place of the window.
+    /// A completed operation, at this window index.
     Known(usize),
-    /// Of unknown outcome.
+    /// An indeterminate operation.
     Unknown,
 }
 
 impl<K: Machine, M: Mask> Search<'_, K, M> {
-    /// Follows every order from what is on the stack that ends with `last`, which stands at `spot`.
+    /// Expands the configurations on the stack along every order that ends with the operation
+    /// `last`.
     pub(super) fn expand(
         &mut self,
         last: u32,
-        spot: usize,
+        window_index: usize,
         until: u64,
     ) -> Result<Progress, Exhausted> {
-        let last_is_blind = self.blind.has(spot);
-        while let Some((here, fresh)) = self.stack.pop() {
+        let last_is_blind = self.blind.has(window_index);
+        while let Some((current, unobserved)) = self.stack.pop() {
             if self.work > self.budget.steps {
                 return Err(Exhausted::Steps);
             }
             if self.work > until {
-                self.stack.push((here, fresh));
+                self.stack.push((current, unobserved));
                 return Ok(Progress::Interrupted);
             }
-            // Nobody saw the state of a fresh configuration. If it is overwritten now, the same was
-            // reached without it.
-            if !(fresh && last_is_blind)
-                && let Some((mut there, _)) = self.apply(&here, last, Candidate::Known(spot))
+            // Overwriting an unobserved state gives a configuration that is reached without it.
+            if !(unobserved && last_is_blind)
+                && let Some((mut successor, _)) =
+                    self.apply(&current, last, Candidate::Known(window_index))
             {
-                there.done.remove(spot);
-                there.undone.remove(spot);
-                self.next.push(there);
+                successor.done.remove(window_index);
+                successor.undone.remove(window_index);
+                self.next.push(successor);
             }
-            if !fresh {
-                self.try_known(&here, spot, Kind::Blind);
-                self.try_unknown(&here, spot, Kind::Blind);
+            if !unobserved {
+                self.try_known(&current, window_index, Kind::Blind);
+                self.try_unknown(&current, window_index, Kind::Blind);
             }
-            self.try_known(&here, spot, Kind::Dependent);
-            self.try_unknown(&here, spot, Kind::Dependent);
+            self.try_known(&current, window_index, Kind::Dependent);
+            self.try_unknown(&current, window_index, Kind::Dependent);
             if self.bytes() > self.budget.bytes {
                 return Err(Exhausted::Bytes);
             }
@@ -55,7 +59,7 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         Ok(Progress::Ended)
     }
 
-    fn try_known(&mut self, here: &Configuration<M>, last: usize, kind: Kind) {
+    fn try_known(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
         let mut from = 0;
         loop {
             let open = if kind == Kind::Blind {
@@ -63,30 +67,31 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             } else {
                 &self.dependent
             };
-            // Numbers that are free, or done for certain, have no bit in `undone`.
-            let Some(spot) = next_common(&here.undone, open, from) else {
+            // Free window indices and operations that are certainly linearized have no `undone`
+            // bit.
+            let Some(window_index) = next_common(&current.undone, open, from) else {
                 return;
             };
-            from = spot + 1;
-            if spot == last || self.has_earlier_twin(here, spot) {
+            from = window_index + 1;
+            if window_index == last || self.has_earlier_twin(current, window_index) {
                 continue;
             }
-            let hidden = self.total.has(spot);
+            let needs_observer = self.total.has(window_index);
             self.go(
-                here,
-                self.window[spot],
-                Candidate::Known(spot),
-                hidden,
+                current,
+                self.window[window_index],
+                Candidate::Known(window_index),
+                needs_observer,
                 last,
             );
         }
     }
 
-    /// Whether an operation that does the same, is just as undone, and must return earlier is open.
-    fn has_earlier_twin(&self, here: &Configuration<M>, spot: usize) -> bool {
+    /// Returns whether an interchangeable pending operation with the same bits returns earlier.
+    fn has_earlier_twin(&self, current: &Configuration<M>, window_index: usize) -> bool {
         let mut from = 0;
-        while let Some(twin) = next_common(&self.twins[spot], &here.undone, from) {
-            if here.done.has(twin) == here.done.has(spot) {
+        while let Some(twin) = next_common(&self.twins[window_index], &current.undone, from) {
+            if current.done.has(twin) == current.done.has(window_index) {
                 return true;
             }
             from = twin + 1;
@@ -94,23 +99,23 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         false
     }
 
-    fn try_unknown(&mut self, here: &Configuration<M>, last: usize, kind: Kind) {
+    fn try_unknown(&mut self, current: &Configuration<M>, last: usize, kind: Kind) {
         let count = self.unknown(kind).len();
         for at in 0..count {
             let operation = self.unknown(kind)[at];
             self.work += 1;
-            if self.used.has(here.used, operation) {
+            if self.used.has(current.used, operation) {
                 continue;
             }
-            // What leads nowhere is seen before the search for a twin, which is slower.
-            let leads = self.machine.step(here.state, operation, self.now);
-            if leads.is_none()
-                || kind == Kind::Dependent && leads == Some(here.state)
-                || self.has_better(here, operation, kind)
+            // Try the step first, because it is cheaper than `has_better`.
+            let next_state = self.machine.step(current.state, operation, self.now);
+            if next_state.is_none()
+                || kind == Kind::Dependent && next_state == Some(current.state)
+                || self.has_better(current, operation, kind)
             {
                 continue;
             }
-            self.go(here, operation, Candidate::Unknown, true, last);
+            self.go(current, operation, Candidate::Unknown, true, last);
         }
     }
 
@@ -122,11 +127,11 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
         }
     }
 
-    /// Whether something that does the same should be used instead: an operation that must take
-    /// effect anyway, or an earlier unknown one.
-    fn has_better(&mut self, here: &Configuration<M>, operation: u32, kind: Kind) -> bool {
+    /// Returns whether an interchangeable operation should be used instead of this indeterminate
+    /// one: either a completed operation, which must be linearized anyway, or an earlier one.
+    fn has_better(&mut self, current: &Configuration<M>, operation: u32, kind: Kind) -> bool {
         let older = self.older.get(&operation);
-        if older.is_some_and(|older| !self.used.has(here.used, *older)) {
+        if older.is_some_and(|older| !self.used.has(current.used, *older)) {
             return true;
         }
         self.work += compared(self.window.len());
@@ -136,71 +141,71 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
             &self.dependent
         };
         let mut from = 0;
-        while let Some(spot) = next_common(&here.undone, open, from) {
-            if self.machine.alike(self.window[spot], operation) {
+        while let Some(window_index) = next_common(&current.undone, open, from) {
+            if self.machine.alike(self.window[window_index], operation) {
                 return true;
             }
-            from = spot + 1;
+            from = window_index + 1;
         }
         false
     }
 
-    /// Takes a candidate, and goes on from there if that can be of use. `hidden`: it need not have
-    /// been tried if nobody sees what it leaves.
+    /// Linearizes a candidate and queues the result if it is new. `needs_observer` means that the
+    /// step is useful only if another operation observes its effect.
     fn go(
         &mut self,
-        here: &Configuration<M>,
+        current: &Configuration<M>,
         operation: u32,
         candidate: Candidate,
-        hidden: bool,
+        needs_observer: bool,
         last: usize,
     ) {
-        let Some((mut there, served)) = self.apply(here, operation, candidate) else {
+        let Some((mut successor, observed)) = self.apply(current, operation, candidate) else {
             return;
         };
-        if self.readers.has(last) && there.done.has(last) {
-            there.done.remove(last);
-            there.undone.remove(last);
-            self.next.push(there);
+        if self.readers.has(last) && successor.done.has(last) {
+            successor.done.remove(last);
+            successor.undone.remove(last);
+            self.next.push(successor);
             return;
         }
-        let fresh = hidden && !served;
-        if self.unseen(&there, fresh) {
-            self.stack.push((there, fresh));
+        let unobserved = needs_observer && !observed;
+        if self.unseen(&successor, unobserved) {
+            self.stack.push((successor, unobserved));
         }
     }
 
-    /// The configuration after an open operation took effect, and whether a waiting reader saw its
-    /// state.
+    /// Returns the configuration after linearizing `operation`, and whether a pending read observed
+    /// the new state.
     fn apply(
         &mut self,
-        here: &Configuration<M>,
+        current: &Configuration<M>,
         operation: u32,
         candidate: Candidate,
     ) -> Option<(Configuration<M>, bool)> {
         self.work += 1;
-        let state = self.machine.step(here.state, operation, self.now)?;
-        let mut there = here.clone();
-        there.state = state;
+        let state = self.machine.step(current.state, operation, self.now)?;
+        let mut successor = current.clone();
+        successor.state = state;
         match candidate {
-            Candidate::Known(spot) => {
-                there.done.add(spot);
-                if !self.readers.has(spot) {
-                    there.undone.remove(spot);
+            Candidate::Known(window_index) => {
+                successor.done.add(window_index);
+                if !self.readers.has(window_index) {
+                    successor.undone.remove(window_index);
                 }
             }
-            Candidate::Unknown => there.used = self.used.with(here.used, operation),
+            Candidate::Unknown => successor.used = self.used.with(current.used, operation),
         }
         if let Some(path) = &mut self.path {
-            there.path = path.push(there.path, operation, self.now);
+            successor.path = path.push(successor.path, operation, self.now);
         }
         if self.machine.effect(operation) == Effect::Blind {
-            let undone = there.undone.clone();
-            there.done.add_common(&undone, &self.total);
+            let undone = successor.undone.clone();
+            successor.done.add_common(&undone, &self.total);
         }
-        let mut served = false;
+        let mut observed = false;
         let mut from = 0;
-        while let Some(reader) = self.readers.next(&there.done, from) {
+        while let Some(reader) = self.readers.next(&successor.done, from) {
             from = reader + 1;
             self.work += 1;
             if self
@@ -208,14 +213,14 @@ impl<K: Machine, M: Mask> Search<'_, K, M> {
                 .step(state, self.window[reader], self.now)
                 .is_some()
             {
-                there.done.add(reader);
-                served = true;
+                successor.done.add(reader);
+                observed = true;
                 if let Some(path) = &mut self.path {
-                    there.path = path.push(there.path, self.window[reader], self.now);
+                    successor.path = path.push(successor.path, self.window[reader], self.now);
                 }
             }
         }
-        Some((there, served))
+        Some((successor, observed))
     }
 }
 
@@ -260,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn comparisons_with_unknown_operations_are_counted() {
+    fn comparisons_with_indeterminate_operations_are_counted() {
         const WRITES: u32 = 300;
         let mut values = Values::default();
         let vals: Vec<Val> = (0..WRITES)

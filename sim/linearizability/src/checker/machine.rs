@@ -1,9 +1,8 @@
-//! What a search needs to know of an object: numbered states, numbered operations, and how one
-//! leads to the other.
+//! The interface between a search and a specification. States and operations are integer ids, so
+//! the searches never see values.
 //!
-//! The searches see no values. [`Interned`] makes a machine of any specification;
-//! `register::RegisterMachine` is the fast one of the built-in register, which also knows the
-//! future: which values an operation that has not returned yet will still ask for.
+//! [`Interned`] implements it for any [`Spec`]. The built-in register has a faster implementation,
+//! [`RegisterMachine`](super::register::RegisterMachine), which looks ahead in the history.
 
 use std::hash::{Hash, Hasher};
 
@@ -11,52 +10,102 @@ use crate::checker::room::Pile;
 use crate::history::spec::{Effect, Spec};
 use crate::history::table::{Fixed, Table};
 
-/// A specification with numbered states and operations.
+/// A sequential specification whose states and operations are integer ids.
+///
+/// An operation's id is its index in [`Partition::steps`](super::partition::Partition::steps).
+/// `now` is always an event position.
 pub trait Machine {
-    /// The state at the start.
+    /// Returns the initial state.
     fn initial(&self) -> u32;
 
-    /// The state after this operation, or none if it cannot have its outcome in this state.
-    /// Everything that returned before the place `now` is done with.
+    /// Returns the state after `operation`, or `None` if its result is impossible in `state`. Every
+    /// operation that returned before `now` has already been linearized.
     fn step(&mut self, state: u32, operation: u32, now: u32) -> Option<u32>;
 
-    /// What can be promised about an operation.
+    /// Returns the strongest guarantee that holds for the operation.
     fn effect(&self, operation: u32) -> Effect;
 
-    /// Whether two operations do and say the same.
+    /// Returns whether two operations have the same effect and result, and so are interchangeable.
     fn alike(&self, one: u32, other: u32) -> bool;
 
-    /// A state that nothing which returns at `now` or later can tell from this one.
+    /// Returns a canonical state that no operation returning at or after `now` can distinguish from
+    /// `state`.
     fn settle(&mut self, state: u32, _now: u32) -> u32 {
         state
     }
 
-    /// Whether an operation whose outcome is unknown can be left out from here on: whatever can
-    /// come with it, can come without.
+    /// Returns whether an indeterminate operation can be ignored from `now` on, because every
+    /// continuation that is legal with it is also legal without it.
     fn idle(&self, _operation: u32, _now: u32) -> bool {
         false
     }
 
-    /// Makes [`Machine::step`] accept every legal step, including those that it rejects only to prune
-    /// a search. Called once, after the search and before its order is replayed.
+    /// Makes [`Machine::step`] accept every legal step, including those that it rejects only to
+    /// prune a search. Called once, after the search and before its order is replayed.
     fn stop_pruning(&mut self) {}
 
-    /// A state that every other state can stand in for, if there is one.
+    /// Returns a state that every other state dominates, if there is one: any continuation that is
+    /// legal from it is legal from every state.
     fn worst(&self) -> Option<u32> {
         None
     }
 
-    /// What the states that it has numbered take.
+    /// Returns the memory used by interned states, in bytes.
     fn bytes(&self) -> usize {
         0
     }
 }
 
-/// States with numbers, in the order in which they are met.
+/// A type-erased [`Machine`].
+///
+/// The searches are large, and are compiled once per machine type and mask width. Only the register
+/// with a one-word mask, which nearly every simulation uses, gets its own copy. Everything else goes
+/// through this wrapper.
+pub(crate) struct DynMachine<'a>(pub &'a mut dyn Machine);
+
+impl Machine for DynMachine<'_> {
+    fn initial(&self) -> u32 {
+        self.0.initial()
+    }
+
+    fn step(&mut self, state: u32, operation: u32, now: u32) -> Option<u32> {
+        self.0.step(state, operation, now)
+    }
+
+    fn effect(&self, operation: u32) -> Effect {
+        self.0.effect(operation)
+    }
+
+    fn alike(&self, one: u32, other: u32) -> bool {
+        self.0.alike(one, other)
+    }
+
+    fn settle(&mut self, state: u32, now: u32) -> u32 {
+        self.0.settle(state, now)
+    }
+
+    fn idle(&self, operation: u32, now: u32) -> bool {
+        self.0.idle(operation, now)
+    }
+
+    fn stop_pruning(&mut self) {
+        self.0.stop_pruning();
+    }
+
+    fn worst(&self) -> Option<u32> {
+        self.0.worst()
+    }
+
+    fn bytes(&self) -> usize {
+        self.0.bytes()
+    }
+}
+
+/// An interner that assigns consecutive ids to states in order of first appearance.
 pub struct Numbered<T> {
     states: Pile<T>,
     table: Table,
-    /// What the states take beside themselves.
+    /// The heap memory that the states own, in bytes.
     heap: usize,
 }
 
@@ -71,7 +120,7 @@ impl<T> Default for Numbered<T> {
 }
 
 impl<T: Eq + Hash> Numbered<T> {
-    /// The number of a state. `heap` says what a new one takes beside itself.
+    /// Returns the id of `state`. If the state is new, `heap` gives the heap bytes that it owns.
     pub fn number(&mut self, state: T, heap: impl FnOnce(&T) -> usize) -> u32 {
         let mut hasher = Fixed::default();
         state.hash(&mut hasher);
@@ -90,18 +139,18 @@ impl<T: Eq + Hash> Numbered<T> {
         number
     }
 
-    /// The state of this number.
+    /// Returns the state with this id.
     pub fn get(&self, number: u32) -> &T {
         &self.states[number as usize]
     }
 
-    /// What all of them take, in bytes.
+    /// Returns the total memory use in bytes.
     pub fn bytes(&self) -> usize {
         self.states.bytes() + self.heap + self.table.bytes()
     }
 }
 
-/// A machine of any specification: its states are numbered as they are met.
+/// A [`Machine`] for any [`Spec`], which interns states as the search reaches them.
 pub struct Interned<'a, S: Spec> {
     spec: &'a S,
     operations: Vec<&'a S::Operation>,
@@ -109,7 +158,7 @@ pub struct Interned<'a, S: Spec> {
 }
 
 impl<'a, S: Spec> Interned<'a, S> {
-    /// The machine of these operations.
+    /// Creates a machine whose operation ids are indices into `operations`.
     pub fn new(spec: &'a S, operations: Vec<&'a S::Operation>) -> Self {
         let mut states = Numbered::default();
         states.number(spec.initial(), |state| spec.heap(state));

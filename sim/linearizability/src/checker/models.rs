@@ -1,11 +1,9 @@
-//! Histories of sets, queues, counters and registers of transactions, taken apart as far as each allows.
+//! Checks a history of any built-in model: registers, sets, queues, counters and transactions.
 //!
-//! What is apart can be judged apart (Herlihy and Wing's locality): a set that is never read as a
-//! whole is an object for each value, and registers fall into groups that no transaction connects.
-//! Each part is decided by its unique values where they decide, and by both searches where not. Before
-//! all that, what came back is held against what anybody can have made.
-
-use std::collections::BTreeMap;
+//! Linearizability is local (Herlihy and Wing), so a history is split into independent parts. A set
+//! that is never read as a whole has one part per value. Registers under transactions have one part
+//! per group that transactions connect. The check first looks for results that no operation can
+//! have produced. It then decides each part with the model's fast path, or else with both searches.
 
 use crate::checker::answer::{Explanation, Stuck, explain, shortest, stuck};
 use crate::checker::budget::Budget;
@@ -13,13 +11,13 @@ use crate::checker::chain::{Answer, Judged, Method, searched};
 use crate::checker::check::{ByKey, Report, Verdict, check, over_keys};
 use crate::checker::contradiction::Contradiction;
 use crate::checker::counter::{Counter, CounterMachine, CounterOperation};
-use crate::checker::machine::{Interned, Machine};
+use crate::checker::machine::{DynMachine, Interned, Machine, Numbered};
 use crate::checker::partition::{Partition, Renumber, Timed};
 use crate::checker::search::{Ending, Remember, search};
 use crate::checker::turns::{InTurn, turns};
 use crate::checker::unmade::{Use, unmade};
 use crate::checker::{queue_order, set_order};
-use crate::history::input::{DataType, Model};
+use crate::history::data_type::{DataType, Model};
 use crate::history::multi_register::{Access, MultiRegister, accesses};
 use crate::history::queue::{Queue, QueueOperation};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Recorded, What};
@@ -48,6 +46,7 @@ pub fn check_data_type(
 }
 
 /// Checks a history without the cost of an explanation.
+#[cfg(feature = "readers")]
 pub(super) fn verdict(history: &History, data_type: DataType, budget: Budget) -> Verdict {
     check_in_detail(history, data_type, budget, Detail::Verdict)
         .0
@@ -56,6 +55,7 @@ pub(super) fn verdict(history: &History, data_type: DataType, budget: Budget) ->
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Detail {
+    #[cfg(feature = "readers")]
     Verdict,
     Explanation,
 }
@@ -69,13 +69,13 @@ fn check_in_detail(
     match data_type {
         DataType::Register | DataType::KeyValue | DataType::Mutex => {
             let report = check(history, budget);
-            let why = match report.verdict {
+            let explanation = match report.verdict {
                 Verdict::NotLinearizable { key } if detail == Detail::Explanation => {
                     explain(history, key, budget)
                 }
                 _ => None,
             };
-            (report, why)
+            (report, explanation)
         }
         DataType::Set => check_object(&Set, history, budget, detail),
         DataType::Queue => check_object(&Queue, history, budget, detail),
@@ -87,18 +87,18 @@ fn check_in_detail(
     }
 }
 
-/// An object whose histories can be checked.
+/// A built-in data type, with the hooks that its checker needs.
 trait Object: Spec + Sized {
     /// Whether a refutation by [`Object::decide`] also identifies the shortest failing prefix.
     const DECIDES_EVERY_PREFIX: bool = true;
 
-    /// What an operation says and does; none if that is nothing.
+    /// Converts a recorded operation. Returns `None` if it neither observes nor changes the state.
     fn observed(&self, history: &History, operation: &Recorded) -> Option<Self::Operation>;
 
-    /// What an operation has to do with which values.
+    /// Appends to `uses` the values that `operation` produces, observes or consumes.
     fn uses(&self, operation: &Self::Operation, uses: &mut Vec<Use>);
 
-    /// By operation: the number of the part that it belongs to, without gaps.
+    /// Returns the independent part that each operation belongs to. Parts are numbered densely.
     fn parts(&self, history: &History) -> Vec<u32> {
         history
             .operations
@@ -116,7 +116,7 @@ trait Object: Spec + Sized {
         Interned::new(self, operations.iter().collect())
     }
 
-    /// Whether a part has an order, where its unique values tell.
+    /// Returns whether `part` is linearizable, or `None` if the fast path cannot decide it.
     fn decide(
         &self,
         history: &History,
@@ -199,17 +199,18 @@ impl Object for Set {
     fn parts(&self, history: &History) -> Vec<u32> {
         let mut whole = vec![false; history.keys.len()];
         for operation in &history.operations {
-            let says = !matches!(operation.outcome, Outcome::Fail | Outcome::Unknown);
-            whole[operation.key as usize] |= operation.asked == Asked::Read && says;
+            let has_result = !matches!(operation.outcome, Outcome::Fail | Outcome::Unknown);
+            whole[operation.key as usize] |= operation.asked == Asked::Read && has_result;
         }
-        let mut numbers = Numbers::default();
+        let mut numbers = Numbered::default();
         let part = |operation: &Recorded| {
             let value = match operation.asked {
                 Asked::Add(value) | Asked::Remove(value) | Asked::Contains(value) => value,
                 _ => ABSENT,
             };
-            let apart = !whole[operation.key as usize];
-            numbers.of((operation.key, if apart { value } else { ABSENT }))
+            let is_per_value = !whole[operation.key as usize];
+            let value = if is_per_value { value } else { ABSENT };
+            numbers.number((operation.key, value.0 as usize), |_| 0)
         };
         history.operations.iter().map(part).collect()
     }
@@ -230,7 +231,7 @@ impl Object for MultiRegister {
     }
 
     fn uses(&self, operation: &Vec<Access>, uses: &mut Vec<Use>) {
-        // What it knows of the registers by itself, the latest last.
+        // The values that this transaction has read or written so far, latest last.
         let mut known: Vec<(Val, Val)> = Vec::new();
         for access in operation {
             let key = access.key();
@@ -255,12 +256,12 @@ impl Object for MultiRegister {
     }
 
     fn parts(&self, history: &History) -> Vec<u32> {
-        // Which registers are connected: each knows another of its group, or itself.
-        let mut others: Vec<usize> = (0..history.values.len()).collect();
-        let root = |others: &mut Vec<usize>, mut at: usize| {
-            while others[at] != at {
-                others[at] = others[others[at]];
-                at = others[at];
+        // A union-find forest over the registers. Each entry is the register's parent.
+        let mut parents: Vec<usize> = (0..history.values.len()).collect();
+        let root = |parents: &mut Vec<usize>, mut at: usize| {
+            while parents[at] != at {
+                parents[at] = parents[parents[at]];
+                at = parents[at];
             }
             at
         };
@@ -270,17 +271,17 @@ impl Object for MultiRegister {
             let first = keys.first().map_or(0, |access| access.key().0 as usize);
             for access in keys {
                 let (one, other) = (
-                    root(&mut others, first),
-                    root(&mut others, access.key().0 as usize),
+                    root(&mut parents, first),
+                    root(&mut parents, access.key().0 as usize),
                 );
-                others[one] = other;
+                parents[one] = other;
             }
             firsts.push((operation.key, first));
         }
-        let mut numbers = Numbers::default();
+        let mut numbers = Numbered::default();
         firsts
             .into_iter()
-            .map(|(key, first)| numbers.of((key, root(&mut others, first))))
+            .map(|(key, first)| numbers.number((key, root(&mut parents, first)), |_| 0))
             .collect()
     }
 
@@ -294,23 +295,7 @@ impl Object for MultiRegister {
     }
 }
 
-/// Numbers without gaps, in the order in which they are asked for.
-struct Numbers<T>(BTreeMap<T, u32>);
-
-impl<T> Default for Numbers<T> {
-    fn default() -> Self {
-        Self(BTreeMap::new())
-    }
-}
-
-impl<T: Ord> Numbers<T> {
-    fn of(&mut self, name: T) -> u32 {
-        let next = u32::try_from(self.0.len()).expect("no more parts than operations");
-        *self.0.entry(name).or_insert(next)
-    }
-}
-
-/// A part of a history: its operations on a line, and what they are.
+/// An independent part of a history: its event sequence, and the operation of each step.
 struct Part<'a, S: Spec> {
     history: &'a History,
     line: Partition<'a>,
@@ -320,7 +305,7 @@ struct Part<'a, S: Spec> {
 impl<'a, S: Object> Part<'a, S> {
     fn new(object: &S, history: &'a History, numbers: &[u32], renumber: &mut Renumber) -> Self {
         let observed = |number: u32| object.observed(history, &history.operations[number as usize]);
-        // Only the times are asked for, and whether anything is changed.
+        // The partition needs only the times, and whether the operation is read-only.
         let timed = numbers.iter().filter_map(|number| {
             let operation = &history.operations[*number as usize];
             observed(*number).map(|observed| Timed {
@@ -337,11 +322,12 @@ impl<'a, S: Object> Part<'a, S> {
                 id: *number,
             })
         });
-        let line = Partition::new(timed, ABSENT, &history.values, renumber);
+        let timed: Vec<Timed> = timed.collect();
+        let line = Partition::new(timed.iter().copied(), ABSENT, &history.values, renumber);
         let operations = line
             .steps
             .iter()
-            .map(|step| observed(step.id).expect("what says nothing is not on the line"))
+            .map(|step| observed(step.id).expect("the partition has only relevant operations"))
             .collect();
         let mut turns = turns(history, &line.steps);
         let drained = (0u32..)
@@ -356,9 +342,9 @@ impl<'a, S: Object> Part<'a, S> {
         }
     }
 
-    /// Judges the operations on their own line, or on one that tells them apart.
+    /// Checks the operations on `line`, which is `self.line` or its [`Partition::told_apart`].
     fn judge(&self, object: &S, line: &Partition<'_>, budget: Budget) -> Judged {
-        // `decide` respects the order within a drain, but no other turns.
+        // `decide` respects the order within a drain, but no other program-order constraint.
         let in_drain = |at: &u32| self.history.continues_drain(line.steps[*at as usize].id);
         let decided = object
             .decide(
@@ -380,7 +366,7 @@ impl<'a, S: Object> Part<'a, S> {
                 certified: false,
             },
             None => searched(
-                &mut self.machine(object, line),
+                &mut DynMachine(&mut self.machine(object, line)),
                 line,
                 budget,
                 |line, budget| self.judge(object, line, budget),
@@ -388,7 +374,7 @@ impl<'a, S: Object> Part<'a, S> {
         }
     }
 
-    /// Why there is no order; `found` is a value of it that nobody made.
+    /// Explains a violation. `found` is the observation of a value that was never written, if any.
     fn explain(
         &self,
         object: &S,
@@ -399,22 +385,25 @@ impl<'a, S: Object> Part<'a, S> {
         let stuck = match (self.by_values(object, budget), found) {
             (Some(stuck), _) => stuck,
             (None, Some(found)) => self.up_to(found.operations()[0], object, budget)?,
-            (None, None) => {
-                stuck(&mut self.machine(object, &self.line), &self.line, budget).ok()??
-            }
+            (None, None) => stuck(
+                &mut DynMachine(&mut self.machine(object, &self.line)),
+                &self.line,
+                budget,
+            )
+            .ok()??,
         };
         Some(stuck.explanation(&self.line, key, found))
     }
 
-    /// Where an operation of the history returns that found what nobody made, or before, where the
-    /// search shows it at little cost.
+    /// Locates the violation at the return of operation `id`, which observed a value that was never
+    /// written, or earlier if a cheap search finds an earlier one.
     fn up_to(&self, id: u32, object: &S, budget: Budget) -> Option<Stuck> {
         let Partition { steps, events, .. } = &self.line;
         let (operation, step) = (0u32..).zip(steps).find(|(_, step)| step.id == id)?;
         let events = &events[..=step.ret as usize];
         let cheap = cheap(budget);
         let found = search(
-            &mut self.machine(object, &self.line),
+            &mut DynMachine(&mut self.machine(object, &self.line)),
             steps,
             events,
             Remember::Order,
@@ -422,7 +411,7 @@ impl<'a, S: Object> Part<'a, S> {
         );
         Some(match found {
             Ending::Linearizable { .. } => {
-                panic!("nobody made what operation {id} found, and the search has an order")
+                panic!("the search linearized operation {id}, which observed an unwritten value")
             }
             Ending::Stuck {
                 operation,
@@ -449,12 +438,12 @@ impl<'a, S: Object> Part<'a, S> {
         InTurn::new(object.machine(line, &self.operations), line)
     }
 
-    /// The shortest prefix without an order, where unique values tell. What they do not give is the
-    /// order up to there, which is searched for as long as that is cheap.
+    /// Finds the shortest non-linearizable prefix by bisection with the fast path. The fast path
+    /// gives no partial order, so a cheap search supplies that if it can.
     fn by_values(&self, object: &S, budget: Budget) -> Option<Stuck> {
         let has_order = |events: usize| {
             let prefix = self.line.prefix(events);
-            // Both are in the order of their calls.
+            // Both lists are in call order.
             let mut whole = self.line.steps.iter().zip(&self.operations);
             let operations: Vec<&S::Operation> = prefix
                 .steps
@@ -470,7 +459,7 @@ impl<'a, S: Object> Part<'a, S> {
         }
         let good = shortest(events.len(), |events| has_order(events) == Some(false));
         let order = search(
-            &mut self.machine(object, &self.line),
+            &mut DynMachine(&mut self.machine(object, &self.line)),
             steps,
             &events[..=good],
             Remember::Order,
@@ -478,7 +467,7 @@ impl<'a, S: Object> Part<'a, S> {
         );
         assert!(
             !matches!(order, Ending::Linearizable { .. }),
-            "the unique values have no order up to {good}, and the search has"
+            "the search linearized the prefix up to event {good}, which the fast path refuted"
         );
         let last = (events[good] / 2, u32::try_from(good).ok()?);
         let ((operation, place), order, searched) = match order {
@@ -500,7 +489,7 @@ impl<'a, S: Object> Part<'a, S> {
     }
 }
 
-/// How many steps the order of an explanation is worth.
+/// The most steps to spend on finding the partial order of an explanation.
 const ORDER_STEPS_MAX: u64 = 1_000_000;
 
 fn cheap(budget: Budget) -> Budget {
@@ -523,30 +512,30 @@ fn check_object<S: Object>(
     let mut renumber = Renumber::default();
     let mut part = |number: u32| Part::new(object, history, by_part.of(number), &mut renumber);
     let key = |number: u32| history.operations[by_part.of(number)[0] as usize].key;
-    let found = unmade(history, |operation, uses| {
+    let found = unmade(history, &|operation, uses| {
         if let Some(observed) = object.observed(history, operation) {
             object.uses(&observed, uses);
         }
     });
     let mut report = match found {
         Some(found) => Report::refuted(parts[found.operations()[0] as usize], Method::Unique),
-        None => over_keys(&by_part, budget, |number, given| {
+        None => over_keys(&by_part, budget, &mut |number, given| {
             let part = part(number);
             part.judge(object, &part.line, given)
         }),
     };
-    let mut why = None;
+    let mut explanation = None;
     match &mut report.verdict {
         Verdict::Linearizable => {}
         Verdict::Unknown { key: at, .. } => *at = key(*at),
         Verdict::NotLinearizable { key: at } => {
             if detail == Detail::Explanation {
-                why = part(*at).explain(object, key(*at), found, budget);
+                explanation = part(*at).explain(object, key(*at), found, budget);
             }
             *at = key(*at);
         }
     }
-    (report, why)
+    (report, explanation)
 }
 
 #[cfg(test)]
@@ -554,27 +543,29 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::checker::small::drawn;
-    use crate::checker::small_objects::{Small, small_object};
+    use crate::checker::tests::small_objects::{Small, small_object};
+    use crate::checker::tests::small_registers::drawn;
 
-    /// The verdict is that of brute force, over the whole and over the shortest prefix.
+    /// Asserts that brute force agrees with the verdict and with the shortest failing prefix.
     fn agrees(small: &Small, model: Model) -> Result<Report, TestCaseError> {
         let history = &small.history;
         let all: Vec<usize> = (0..history.operations.len()).collect();
         let required = |at: usize| history.operations[at].ret != NEVER;
         let expected = small.has_order(&all, &required);
-        let (report, why) = check_model(history, model, Budget::default());
+        let (report, explanation) = check_model(history, model, Budget::default());
         let verdict = matches!(report.verdict, Verdict::Linearizable);
         prop_assert_eq!(verdict, expected, "{:?}", report);
-        prop_assert_eq!(why.is_some(), !expected);
-        let Some(why) = why else { return Ok(report) };
-        prop_assert!(why.searched);
-        let prefix: Vec<usize> = why.prefix.iter().map(|at| *at as usize).collect();
-        let returned = |at: usize| !why.open.iter().any(|open| *open as usize == at);
-        prop_assert!(!small.has_order(&prefix, &returned), "{:?}", why);
-        let before = |at: usize| returned(at) && at != why.operation as usize;
+        prop_assert_eq!(explanation.is_some(), !expected);
+        let Some(explanation) = explanation else {
+            return Ok(report);
+        };
+        prop_assert!(explanation.searched);
+        let prefix: Vec<usize> = explanation.prefix.iter().map(|at| *at as usize).collect();
+        let returned = |at: usize| !explanation.open.iter().any(|open| *open as usize == at);
+        prop_assert!(!small.has_order(&prefix, &returned), "{:?}", explanation);
+        let before = |at: usize| returned(at) && at != explanation.operation as usize;
         let earlier = small.before(&before);
-        prop_assert!(earlier.has_order(&prefix, &before), "{:?}", why);
+        prop_assert!(earlier.has_order(&prefix, &before), "{:?}", explanation);
         Ok(report)
     }
 
@@ -582,28 +573,28 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(3_000))]
 
         #[test]
-        fn queues_of_unique_values(drawn in drawn(9)) {
+        fn queues_of_unique_values_agree_with_brute_force(drawn in drawn(9)) {
             let report = agrees(&small_object(&drawn, Model::Queue, true), Model::Queue)?;
             prop_assert_eq!(report.methods, [0, 0, 0, 0, 1]);
         }
 
         #[test]
-        fn queues(drawn in drawn(8)) {
+        fn queues_agree_with_brute_force(drawn in drawn(8)) {
             agrees(&small_object(&drawn, Model::Queue, false), Model::Queue)?;
         }
 
         #[test]
-        fn sets_of_unique_values(drawn in drawn(9)) {
+        fn sets_of_unique_values_agree_with_brute_force(drawn in drawn(9)) {
             agrees(&small_object(&drawn, Model::Set, true), Model::Set)?;
         }
 
         #[test]
-        fn sets(drawn in drawn(8)) {
+        fn sets_agree_with_brute_force(drawn in drawn(8)) {
             agrees(&small_object(&drawn, Model::Set, false), Model::Set)?;
         }
 
         #[test]
-        fn registers_of_transactions(drawn in drawn(8)) {
+        fn transactions_agree_with_brute_force(drawn in drawn(8)) {
             agrees(&small_object(&drawn, Model::MultiRegister, false), Model::MultiRegister)?;
         }
     }

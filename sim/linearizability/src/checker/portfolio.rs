@@ -1,55 +1,74 @@
-//! Both searches on one history, in turns, under one budget.
+//! Interleaves the breadth-first and depth-first searches under one budget.
 //!
-//! The breadth-first search alone is at work as long as it gets on. Once it does many steps for an
-//! event, the depth-first search is given as many; after that they take turns, each turn longer
-//! than the last, so that the one that would end first does so at the cost of a few times its own.
-//! Turns are counted in steps, so that everything happens again on every machine.
+//! The breadth-first search runs alone while it needs few steps per event. Otherwise the
+//! depth-first search gets as many steps, and the two alternate in growing time slices. The total
+//! cost is a small multiple of that of the faster search. Slices are counted in steps, so the
+//! result is deterministic.
 
 use crate::checker::budget::Budget;
 use crate::checker::depth::Depth;
-use crate::checker::machine::Machine;
+use crate::checker::machine::{DynMachine, Machine};
 use crate::checker::mask::Mask;
 use crate::checker::partition::Step;
 use crate::checker::search::{Ending, Line, Remember, Search, widest};
 
-/// Which search came to the end.
+/// The search that produced a result.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Part {
-    /// The one that keeps all configurations.
+    /// The breadth-first search.
     Breadth,
-    /// The one that follows one of them.
+    /// The depth-first search.
     Depth,
 }
 
-/// How a search ended, whose it was, and how many steps all took.
+/// The result of [`both`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Searched {
-    /// The ending.
+    /// The verdict.
     pub ending: Ending,
-    /// Who reached it.
+    /// The search that reached the verdict.
     pub part: Part,
-    /// The steps of both.
+    /// The total steps of both searches.
     pub steps: u64,
 }
 
-/// With so many steps for each event the breadth-first search gets on.
+/// The breadth-first search runs alone while it averages at most this many steps per event.
 const EASY: u64 = 32;
 
-/// The shortest turn, in steps.
+/// The minimum time slice, in steps.
 const TURN: u64 = 1 << 12;
 
-/// Searches from the start to the end. An order is given only by the depth-first search.
+/// Runs both searches until one ends. The result has an order only if the depth-first search found
+/// a linearization.
 pub fn both<K: Machine>(
     machine: &mut K,
     steps: &[Step],
     events: &[u32],
     budget: Budget,
 ) -> Searched {
-    let line = Line { steps, events };
-    match widest(steps, events) {
-        0..=64 => turns::<K, [u64; 1]>(machine, line, 64, budget),
-        65..=256 => turns::<K, [u64; 4]>(machine, line, 256, budget),
-        places => turns::<K, Vec<u64>>(machine, line, places, budget),
+    dispatch_on_width(machine, Line { steps, events }, Remember::Verdict, budget)
+}
+
+/// Like [`both`], but the result always has an order, at the memory cost of [`Remember::Order`].
+pub(crate) fn both_with_order<K: Machine>(
+    machine: &mut K,
+    steps: &[Step],
+    events: &[u32],
+    budget: Budget,
+) -> Searched {
+    dispatch_on_width(machine, Line { steps, events }, Remember::Order, budget)
+}
+
+fn dispatch_on_width<K: Machine>(
+    machine: &mut K,
+    line: Line<'_>,
+    remember: Remember,
+    budget: Budget,
+) -> Searched {
+    match widest(line.steps, line.events) {
+        0..=64 => turns::<K, [u64; 1]>(machine, line, 64, remember, budget),
+        65..=256 => turns::<_, [u64; 4]>(&mut DynMachine(machine), line, 256, remember, budget),
+        places => turns::<_, Vec<u64>>(&mut DynMachine(machine), line, places, remember, budget),
     }
 }
 
@@ -57,21 +76,22 @@ fn turns<K: Machine, M: Mask>(
     machine: &mut K,
     line: Line<'_>,
     places: usize,
+    remember: Remember,
     budget: Budget,
 ) -> Searched {
-    let mut breadth = Search::<K, M>::new(machine, line, places, Remember::Verdict, budget);
+    let mut breadth = Search::<K, M>::new(machine, line, places, remember, budget);
     let mut depth: Option<Depth<'_, M>> = None;
     let mut exhausted = [None; 2];
     loop {
-        let worked = depth.as_ref().map_or(0, Depth::work);
-        let taken = depth.as_ref().map_or(0, Depth::bytes);
+        let depth_steps = depth.as_ref().map_or(0, Depth::work);
+        let depth_bytes = depth.as_ref().map_or(0, Depth::bytes);
         if exhausted[0].is_none() {
             breadth.budget = Budget {
-                steps: budget.steps.saturating_sub(worked),
-                bytes: budget.bytes.saturating_sub(taken),
+                steps: budget.steps.saturating_sub(depth_steps),
+                bytes: budget.bytes.saturating_sub(depth_bytes),
             };
-            let turn = TURN.max(breadth.work / 4);
-            match breadth.advance(breadth.work + turn) {
+            let slice = TURN.max(breadth.work / 4);
+            match breadth.advance(breadth.work + slice) {
                 Some(Ending::Exhausted(reason)) => {
                     breadth.forget_everything();
                     exhausted[0] = Some(reason);
@@ -80,7 +100,7 @@ fn turns<K: Machine, M: Mask>(
                     return Searched {
                         ending,
                         part: Part::Breadth,
-                        steps: breadth.work + worked,
+                        steps: breadth.work + depth_steps,
                     };
                 }
                 None => {}
@@ -90,12 +110,11 @@ fn turns<K: Machine, M: Mask>(
             }
         }
         if exhausted[1].is_none() {
-            // The machine's states serve both.
-            let others = breadth.bytes() - breadth.machine.bytes();
-            let left = budget.bytes.saturating_sub(others);
-            let depth = depth.get_or_insert_with(|| {
-                Depth::new(breadth.machine, line, places, Remember::Verdict, budget)
-            });
+            // The searches share the machine, so count its memory only once.
+            let breadth_bytes = breadth.bytes() - breadth.machine.bytes();
+            let left = budget.bytes.saturating_sub(breadth_bytes);
+            let depth = depth
+                .get_or_insert_with(|| Depth::new(breadth.machine, line, places, remember, budget));
             depth.budget = Budget {
                 steps: budget.steps.saturating_sub(breadth.work),
                 bytes: if exhausted[0].is_none() {

@@ -1,22 +1,22 @@
-//! Processes that call at the very time at which they returned.
+//! Enforces program order when a process calls at the timestamp of its own previous return.
 //!
-//! What different processes do at one time may have come in any order, so it overlaps; but each
-//! process does one thing after the other. No line of calls and returns can say both once two
-//! processes go on at one time: the return of each would stand before its own next call and behind
-//! the other's. So on the line all of it overlaps, and the machine keeps an operation back until the
-//! one before it has taken effect.
+//! Events of different processes with equal timestamps may have happened in any order, but each
+//! process is sequential. One event sequence cannot express both facts if two processes do this at
+//! the same time: each return would have to precede its own process's next call and follow the
+//! other's. So these operations overlap in the event sequence, and a wrapper around the state
+//! machine rejects an operation until its predecessor has been linearized.
 //!
-//! Left out is what a process does at one time to things that are checked apart: keys, the values of a set that
-//! is never read as a whole, registers that no transaction connects.
+//! This order is not enforced across parts that are checked separately: different keys, the values
+//! of a set that is never read as a whole, and registers that no transaction connects.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use crate::checker::machine::{Machine, Numbered};
 use crate::checker::partition::{OPEN, Partition, Step, Turns};
 use crate::history::recorded::History;
 use crate::history::spec::Effect;
 
-/// The turns among these operations, which are in the order of their calls.
+/// Returns the program-order constraints among `steps`, which are in call order.
 #[must_use]
 pub fn turns(history: &History, steps: &[Step]) -> Turns {
     let mut turns = Turns::new();
@@ -36,34 +36,41 @@ pub fn turns(history: &History, steps: &[Step]) -> Turns {
     turns
 }
 
-/// A machine whose operations wait for their turn.
+/// A [`Machine`] wrapper that rejects an operation until its program-order predecessor is
+/// linearized.
 pub struct InTurn<'a, K> {
     machine: K,
     steps: &'a [Step],
     turns: &'a Turns,
-    /// Those that others wait for.
-    awaited: BTreeSet<u32>,
-    /// States in which such operations have taken effect and the next ones have not: the machine's
-    /// own, and the operations, ascending. Every other state is the machine's own.
+    /// For each operation, whether it is the predecessor in some constraint. Empty if there are no
+    /// constraints.
+    awaited: Vec<bool>,
+    /// The states in which a predecessor is linearized but its successor is not: the inner state
+    /// and those predecessors, in ascending order. All other states keep the inner machine's id.
     waiting: Numbered<(u32, Vec<u32>)>,
 }
 
-/// The number of the first state in which something waits. No machine has so many of its own.
+/// The id of the first state in `InTurn::waiting`. No inner machine has this many states.
 const FIRST: u32 = 1 << 31;
 
 impl<'a, K: Machine> InTurn<'a, K> {
-    /// The machine of a line.
+    /// Wraps `machine` with the constraints of the partition.
     pub fn new(machine: K, line: &'a Partition<'_>) -> Self {
+        let mut awaited = Vec::new();
+        for predecessor in line.turns.values() {
+            awaited.resize(line.steps.len(), false);
+            awaited[*predecessor as usize] = true;
+        }
         Self {
             machine,
             steps: &line.steps,
             turns: &line.turns,
-            awaited: line.turns.values().copied().collect(),
+            awaited,
             waiting: Numbered::default(),
         }
     }
 
-    /// The machine's own state, and the operations that others wait for no longer.
+    /// Splits a state into the inner state and the linearized predecessors.
     fn parts(&self, state: u32) -> (u32, Vec<u32>) {
         if (FIRST..OPEN).contains(&state) {
             self.waiting.get(state - FIRST).clone()
@@ -80,8 +87,12 @@ impl<'a, K: Machine> InTurn<'a, K> {
         FIRST + self.waiting.number((state, taken), heap)
     }
 
+    fn is_awaited(&self, operation: u32) -> bool {
+        self.awaited.get(operation as usize) == Some(&true)
+    }
+
     fn takes_turns(&self, operation: u32) -> bool {
-        self.turns.contains_key(&operation) || self.awaited.contains(&operation)
+        self.turns.contains_key(&operation) || self.is_awaited(operation)
     }
 }
 
@@ -98,7 +109,7 @@ impl<K: Machine> Machine for InTurn<'_, K> {
             taken.remove(taken.binary_search(before).ok()?);
         }
         let state = self.machine.step(state, operation, now)?;
-        if self.awaited.contains(&operation) {
+        if self.is_awaited(operation) {
             taken.insert(taken.partition_point(|other| *other < operation), operation);
         }
         Some(self.number(state, taken))
@@ -144,23 +155,23 @@ impl<K: Machine> Machine for InTurn<'_, K> {
 mod tests {
     use std::cell::RefCell;
 
-    use proptest::test_runner::{Config, TestRunner};
+    use proptest::test_runner::TestRunner;
 
     use super::*;
     use crate::checker::answer::explain;
     use crate::checker::budget::Budget;
     use crate::checker::check::{Verdict, check};
     use crate::checker::models::check_model;
-    use crate::checker::small::{Drawn, Shape, drawn, small};
-    use crate::checker::tests::recorded;
+    use crate::checker::tests::registers::recorded;
+    use crate::checker::tests::small_registers::{Drawn, Shape, drawn, fast_config, small};
     use crate::history::input::{Format, Model, read};
     use crate::history::recorded::{NEVER, What};
     use crate::history::values::{ABSENT, Val};
 
-    /// Who did it, from when to when, what it was, and the values of its call and of its return.
-    type Did<'a> = (u32, [u64; 2], &'a str, &'a str, &'a str);
+    /// A process, its call and return times, the function, the argument and the result.
+    type ProcessOperation<'a> = (u32, [u64; 2], &'a str, &'a str, &'a str);
 
-    fn linearizable(model: Model, all: &[Did<'_>]) -> bool {
+    fn linearizable(model: Model, all: &[ProcessOperation<'_>]) -> bool {
         let mut lines = String::new();
         for (process, [call, ret], f, asked, answered) in all {
             for (kind, value, time) in [("invoke", asked, call), ("ok", answered, ret)] {
@@ -177,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_process_does_one_thing_after_the_other_within_one_time() {
+    fn program_order_holds_at_equal_timestamps() {
         let [one, two] = [
             (0, [1, 2], "write", "1", "1"),
             (0, [2, 2], "write", "2", "2"),
@@ -197,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn two_processes_go_on_at_one_time_in_any_order() {
+    fn different_processes_are_concurrent_at_equal_timestamps() {
         let writes = [
             (0, [1, 5], "write", "1", "1"),
             (0, [5, 6], "write", "2", "2"),
@@ -206,7 +217,7 @@ mod tests {
             (1, [1, 5], "read", "nil", "2"),
             (1, [5, 6], "read", "nil", "2"),
         ];
-        // Whoever's lines come first.
+        // The order of the lines must not matter.
         for all in [[writes, reads], [reads, writes]] {
             let mut all = all.concat();
             assert!(linearizable(Model::Register, &all));
@@ -215,9 +226,9 @@ mod tests {
         }
     }
 
-    /// The same draws, by three processes that often call as they return. Who stays unknown is
-    /// followed by another.
-    fn by_three(drawn: &[Drawn]) -> (Vec<Drawn>, Vec<u32>) {
+    /// Assigns the operations to three clients that often call at the time of their last return.
+    /// After an indeterminate operation, a client continues as a new process.
+    fn assign_to_three_clients(drawn: &[Drawn]) -> (Vec<Drawn>, Vec<u32>) {
         let mut processes = [(0, 0), (0, 1), (0, 2)];
         let mut fresh = 3;
         let moved = |draw: &Drawn| {
@@ -239,7 +250,7 @@ mod tests {
         drawn.iter().map(moved).unzip()
     }
 
-    /// Tries every order.
+    /// Returns whether the operations in `left` are linearizable, by brute force.
     fn has_order(history: &History, left: &mut Vec<usize>, state: Val) -> bool {
         let at = |number: usize| &history.operations[number];
         if left.iter().all(|number| at(*number).ret == NEVER) {
@@ -269,16 +280,14 @@ mod tests {
     }
 
     #[test]
-    fn turns_against_brute_force() {
+    fn program_order_agrees_with_brute_force() {
         for shape in [Shape::Register, Shape::Unique] {
-            // Linearizable, not, and not for its turns alone.
+            // Counts of histories: linearizable, not linearizable, and violating only program
+            // order.
             let seen = RefCell::new([0; 3]);
-            let mut runner = TestRunner::new(Config {
-                failure_persistence: None,
-                ..Config::with_cases(10_000)
-            });
+            let mut runner = TestRunner::new(fast_config(10_000));
             let tried = runner.run(&drawn(8), |drawn| {
-                let (drawn, processes) = by_three(&drawn);
+                let (drawn, processes) = assign_to_three_clients(&drawn);
                 let small = small(&drawn, shape, true);
                 let Some(mut history) = recorded(&small.operations, &small.values) else {
                     return Ok(());

@@ -1,4 +1,4 @@
-//! Explanations as JSON.
+//! Renders operations and counterexamples as JSON.
 
 use serde_json::{Map, Value, json};
 
@@ -7,8 +7,11 @@ use crate::checker::contradiction::Contradiction;
 use crate::history::recorded::{Asked, History, Outcome};
 use crate::history::values::ABSENT;
 
-/// One operation: `process`, `f`, `key` if there are keys, `value`, `type`, `answer` of what a set
-/// says of a value, `call`, `return` (null if unknown), `lines`.
+/// Returns the operation with index `number` as a JSON object.
+///
+/// The fields are `process`, `f`, `value`, `type`, `call` and `return` (null if unknown), and where
+/// they apply, `key`, `answer` (the boolean result of a set operation), `saw`, `mismatch` and
+/// `lines`.
 #[must_use]
 pub fn operation(history: &History, number: u32) -> Value {
     let operation = &history.operations[number as usize];
@@ -91,21 +94,27 @@ fn operations(history: &History, numbers: &[u32]) -> Value {
         .collect()
 }
 
-/// Adds to an answer: `key`, `operation`, `linearized`, `open`, `prefix` (counts of calls and
-/// returns) and `contradiction`.
-pub fn explain(answer: &mut Map<String, Value>, history: &History, why: &Explanation) {
-    let key = history.keys[why.key as usize];
+/// Adds a counterexample to `answer`, as the fields `key`, `operation`, `linearized`, `open`,
+/// `prefix` (the numbers of calls and returns) and `contradiction`.
+pub fn explain(answer: &mut Map<String, Value>, history: &History, explanation: &Explanation) {
+    let key = history.keys[explanation.key as usize];
     if key != ABSENT {
         answer.insert("key".into(), history.values.json(key));
     }
-    answer.insert("operation".into(), operation(history, why.operation));
-    answer.insert("linearized".into(), operations(history, &why.linearized));
-    answer.insert("open".into(), operations(history, &why.open));
+    answer.insert(
+        "operation".into(),
+        operation(history, explanation.operation),
+    );
+    answer.insert(
+        "linearized".into(),
+        operations(history, &explanation.linearized),
+    );
+    answer.insert("open".into(), operations(history, &explanation.open));
     answer.insert(
         "prefix".into(),
-        json!({"calls": why.prefix.len(), "returns": why.prefix.len() - why.open.len()}),
+        json!({"calls": explanation.prefix.len(), "returns": explanation.prefix.len() - explanation.open.len()}),
     );
-    let contradiction = why.contradiction.as_ref().map(|found| {
+    let contradiction = explanation.contradiction.as_ref().map(|found| {
         let kind = match found {
             Contradiction::Unwritten { .. } | Contradiction::Unmade { .. } => "unwritten",
             Contradiction::Backwards { .. } => "backwards",

@@ -271,7 +271,7 @@ impl EtcdOperation {
     }
 }
 
-/// What the whole history says about one key.
+/// The facts about one key that are collected from the whole history.
 #[derive(Default)]
 struct KeyFacts {
     /// The value at each mod revision; `None` if responses disagree.
@@ -445,7 +445,8 @@ impl<'a> Projection<'a> {
             }
             return;
         }
-        let returned: BTreeSet<&str> = found.iter().map(|item| &*item.key).collect();
+        let mut returned = BTreeSet::new();
+        returned.extend(found.iter().map(|item| &*item.key));
         let last = returned
             .last()
             .filter(|_| range.limit > 0 && found.len() >= range.limit);
@@ -458,7 +459,7 @@ impl<'a> Projection<'a> {
         });
         let end = out.interval.ret.and_then(Timestamp::ticks);
         for (key, facts) in covered {
-            // The absence of a key says nothing if no put of it can have taken effect yet.
+            // The absence of a key is uninformative if no put of it can have taken effect yet.
             if facts.existed && facts.first_put <= end && !returned.contains(key) {
                 out.read(key, Edn::Nil);
             }

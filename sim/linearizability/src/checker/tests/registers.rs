@@ -1,15 +1,15 @@
-//! Every algorithm, alone and in the chain, against brute force over small histories.
+//! Compares each register algorithm, alone and in the pipeline, with brute force on small
+//! histories.
 
 use std::cell::RefCell;
 
 use proptest::prelude::*;
-use proptest::test_runner::{Config, TestRunner};
+use proptest::test_runner::TestRunner;
 
 use crate::checker::budget::Budget;
 use crate::checker::chain::{Answer, Method, judge};
 use crate::checker::check::Verdict;
 use crate::checker::depth::depth_first;
-use crate::checker::exact::ExactMachine;
 use crate::checker::machine::Interned;
 use crate::checker::online::Online;
 use crate::checker::online::tests::replayed;
@@ -20,14 +20,17 @@ use crate::checker::register::RegisterMachine;
 use crate::checker::repair::repair;
 use crate::checker::restriction::{certified, refuted};
 use crate::checker::search::{Ending, Remember, search};
-use crate::checker::small::{Drawn, Shape, Small, brute_force, drawn, small};
+use crate::checker::tests::exact_machine::ExactMachine;
+use crate::checker::tests::small_registers::{
+    Drawn, Shape, Small, brute_force, drawn, fast_config, small,
+};
 use crate::checker::witness::{Refuted, log_order, replay};
 use crate::checker::zones::{Zones, zones};
 use crate::history::recorded::{Asked, History, NEVER, Outcome, Place, Recorded, What};
 use crate::history::spec::{Effect, Spec};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// A partition's operations as if they were an input.
+/// Converts a partition back to timed operations, with event positions as times.
 fn retimed(partition: &Partition<'_>) -> Vec<Timed> {
     let global = |value: Val| partition.vals[value.0 as usize];
     let retimed = |step: &crate::checker::partition::Step| {
@@ -65,9 +68,9 @@ fn is_linearizable(partition: &Partition<'_>) -> bool {
     )
 }
 
-/// The register as a specification of a user's own, which promises nothing or what it can.
+/// The register as a user-defined specification, with or without [`Effect`] guarantees.
 struct Plain {
-    promises: bool,
+    gives_guarantees: bool,
 }
 
 #[derive(PartialEq, Debug)]
@@ -104,7 +107,7 @@ impl Spec for Plain {
 
     fn effect(&self, operation: &Bytes) -> Effect {
         match operation.what {
-            _ if !self.promises => Effect::Partial,
+            _ if !self.gives_guarantees => Effect::Partial,
             What::Read(_) | What::Differs(_) => Effect::Read,
             What::Write(_) => Effect::Blind,
             What::Append(_) => Effect::Total,
@@ -131,8 +134,8 @@ fn in_bytes(partition: &Partition<'_>) -> Vec<Bytes> {
         .collect()
 }
 
-/// The same as a recorded history, if it can be told to a simulator's.
-pub(super) fn recorded(operations: &[Timed], values: &Values) -> Option<History> {
+/// Converts the operations to a recorded history. Returns `None` if [`Online`] cannot express one.
+pub fn recorded(operations: &[Timed], values: &Values) -> Option<History> {
     let mut history = History {
         values: values.clone(),
         ..History::default()
@@ -179,11 +182,16 @@ struct Seen {
     refuted: u32,
 }
 
-fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(), TestCaseError> {
-    let Small { operations, values } = small(drawn, shape, honest);
+fn check_all_algorithms(
+    drawn: &[Drawn],
+    shape: Shape,
+    mostly_correct: bool,
+    seen: &mut Seen,
+) -> Result<(), TestCaseError> {
+    let Small { operations, values } = small(drawn, shape, mostly_correct);
     let mut found = Vec::new();
-    let truth = brute_force(&operations, &mut values.clone(), ABSENT, &mut found);
-    *(if truth {
+    let expected_verdict = brute_force(&operations, &mut values.clone(), ABSENT, &mut found);
+    *(if expected_verdict {
         &mut seen.linearizable
     } else {
         &mut seen.not
@@ -197,7 +205,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     let Partition { steps, events, .. } = &partition;
     let mut machine = RegisterMachine::new(&partition);
 
-    // Each search with the register that knows the future, and what it says beside its verdict.
+    // Both searches with the look-ahead machine, including the order or prefix that they report.
     let budget = Budget::default();
     let endings = [
         search(&mut machine, steps, events, Remember::Order, budget),
@@ -206,7 +214,10 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     for ending in endings {
         match ending {
             Ending::Linearizable { order } => {
-                prop_assert!(truth, "a search finds an order where there is none");
+                prop_assert!(
+                    expected_verdict,
+                    "a search accepted a non-linearizable history"
+                );
                 prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
             }
             Ending::Stuck {
@@ -214,7 +225,10 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
                 place,
                 order,
             } => {
-                prop_assert!(!truth, "a search finds no order");
+                prop_assert!(
+                    !expected_verdict,
+                    "a search rejected a linearizable history"
+                );
                 prop_assert_eq!(steps[operation as usize].ret, place);
                 prop_assert!(
                     is_linearizable(&partition.prefix(place as usize)),
@@ -227,7 +241,7 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
                 let partial = replay(&mut machine, steps, &order);
                 prop_assert!(
                     matches!(partial, Err(Refuted::Missing { .. })),
-                    "{:?} is no linearization of a part: {:?}",
+                    "{:?} is not a partial linearization: {:?}",
                     order,
                     partial
                 );
@@ -237,12 +251,12 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     }
     prop_assert_eq!(
         plain(&mut ExactMachine::new(&partition), steps, budget),
-        Ok(truth)
+        Ok(expected_verdict)
     );
 
-    // The search with a specification that promises nothing, and with one that does.
-    for promises in [false, true] {
-        let (spec, operations) = (Plain { promises }, in_bytes(&partition));
+    // Both searches with a user-defined specification, without and with guarantees.
+    for gives_guarantees in [false, true] {
+        let (spec, operations) = (Plain { gives_guarantees }, in_bytes(&partition));
         let mut machine = Interned::new(&spec, operations.iter().collect());
         for found in [
             search(&mut machine, steps, events, Remember::Verdict, budget),
@@ -250,102 +264,118 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
         ] {
             prop_assert_eq!(
                 matches!(found, Ending::Linearizable { .. }),
-                truth,
-                "{:?} with promises {}",
+                expected_verdict,
+                "{:?} with guarantees: {}",
                 found,
-                promises
+                gives_guarantees
             );
         }
     }
 
-    // Zones, which may say nothing.
+    // Zones, which may be inapplicable.
     let by_zones = zones(&partition);
     match &by_zones {
         Zones::Order(order) => {
-            prop_assert!(truth, "zones find an order where there is none");
+            prop_assert!(
+                expected_verdict,
+                "zones accepted a non-linearizable history"
+            );
             prop_assert_eq!(replay(&mut machine, steps, order), Ok(()));
             seen.zones[0] += 1;
         }
         Zones::Contradiction(contradiction) => {
-            prop_assert!(!truth, "zones see {:?} where there is none", contradiction);
+            prop_assert!(
+                !expected_verdict,
+                "zones reported {:?} in a linearizable history",
+                contradiction
+            );
             let certified = certified(&partition, contradiction, budget);
-            prop_assert_ne!(certified, Some(false), "{:?} is none", contradiction);
+            prop_assert_ne!(
+                certified,
+                Some(false),
+                "a search disproved {:?}",
+                contradiction
+            );
             seen.certified += u32::from(certified == Some(true));
             seen.zones[1] += 1;
         }
         Zones::Inapplicable => seen.zones[2] += 1,
     }
 
-    // Zones over the values that are written once, whatever the others are.
+    // Zones restricted to the values that are written once.
     if let Some(contradiction) = refuted(&partition) {
         prop_assert!(
-            !truth,
-            "a part sees {:?} where there is none",
+            !expected_verdict,
+            "a restriction reported {:?} in a linearizable history",
             contradiction
         );
         prop_assert_ne!(certified(&partition, &contradiction, budget), Some(false));
         seen.refuted += 1;
     }
 
-    // The witness takes the order of brute force, and no other.
+    // Replay accepts the brute-force order, and accepts no order of a non-linearizable history.
     let place_of = |id: u32| {
         found
             .iter()
             .position(|at| operations[*at].id == id)
             .map(|at| Place::new(at as u64 / 2, (at % 2) as u16))
     };
-    if truth {
+    if expected_verdict {
         let order = log_order(steps, &place_of);
         prop_assert_eq!(replay(&mut machine, steps, &order), Ok(()));
     }
     let drawn_place = |id: u32| Some(Place::new(drawn[id as usize].point.into(), 0));
     if replay(&mut machine, steps, &log_order(steps, &drawn_place)).is_ok() {
-        prop_assert!(truth, "a witness where there is none");
+        prop_assert!(
+            expected_verdict,
+            "replay accepted a non-linearizable history"
+        );
         seen.witness += 1;
     }
 
-    // Known operations that have lost their right places find others, where no unknown one has to be guessed.
-    if truth && steps.iter().all(|step| step.ret != OPEN) {
+    // Without indeterminate operations, repair always places the operations that lack a position.
+    if expected_verdict && steps.iter().all(|step| step.ret != OPEN) {
         let some = log_order(steps, &|id| place_of(id).filter(|_| id % 3 != 1));
         let (repaired, _) = repair(&mut machine, steps, &some, Budget::default());
         let replayed = repaired.map(|order| replay(&mut machine, steps, &order));
         prop_assert_eq!(replayed, Some(Ok(())));
     }
 
-    // As it happens.
+    // The online recorder.
     if let Some(history) = recorded(&operations, &values) {
         let report = replayed(&history, Online::new()).verdict(Budget::default());
         prop_assert_eq!(
             report.verdict == Verdict::Linearizable,
-            truth,
-            "{:?} as it happens",
+            expected_verdict,
+            "{:?} from the online recorder",
             report
         );
     }
 
-    // The chain, with the right places; wrong ones for all, for some, and for the known; and none.
+    // The pipeline with correct log positions, wrong ones (for all, some or only the completed
+    // operations), and none.
     let judged = judge(&partition, Some(&place_of), Budget::default());
     prop_assert_eq!(
         (
             judged.answer == Answer::Linearizable,
             judged.method == Method::Witness
         ),
-        (truth, truth)
+        (expected_verdict, expected_verdict)
     );
     let some = |id| drawn_place(id).filter(|_| id % 3 != 1);
     let is_known = |id| (operations.iter()).any(|one| one.id == id && one.ret != NEVER);
     let known = |id| drawn_place(id).filter(|_| is_known(id));
     let right = |id| place_of(id).filter(|_| is_known(id));
     let log = judge(&partition, Some(&right), Budget::default()).log;
-    prop_assert_eq!(log, None, "the right log is blamed");
+    prop_assert_eq!(log, None, "a correct log order was reported as wrong");
     let wrong: [Places<'_>; 3] = [&drawn_place, &some, &known];
     for places in wrong.map(Some).into_iter().chain([None]) {
         prop_assert_eq!(
             judge(&partition, places, Budget::default()).answer == Answer::Linearizable,
-            truth
+            expected_verdict
         );
     }
-    from_elsewhere(
+    check_with_initial_value(
         &operations,
         &values,
         if drawn.len().is_multiple_of(2) {
@@ -356,15 +386,15 @@ fn one(drawn: &[Drawn], shape: Shape, honest: bool, seen: &mut Seen) -> Result<(
     )
 }
 
-/// The same operations on a register that is not absent at the start.
-fn from_elsewhere(
+/// Checks the same operations on a register with a non-nil initial value.
+fn check_with_initial_value(
     operations: &[Timed],
     values: &Values,
     initial: &str,
 ) -> Result<(), TestCaseError> {
-    // All small histories have it.
+    // Every small history has already interned this value.
     let initial = values.clone().text(initial.as_bytes());
-    let truth = brute_force(operations, &mut values.clone(), initial, &mut Vec::new());
+    let expected_verdict = brute_force(operations, &mut values.clone(), initial, &mut Vec::new());
     let partition = Partition::new(
         operations.iter().copied(),
         initial,
@@ -381,42 +411,62 @@ fn from_elsewhere(
     );
     prop_assert_eq!(
         matches!(found, Ending::Linearizable { .. }),
-        truth,
-        "{:?} from elsewhere",
+        expected_verdict,
+        "{:?} with an initial value",
         found
     );
     match zones(&partition) {
         Zones::Order(order) => {
-            prop_assert!(truth, "zones find an order where there is none");
+            prop_assert!(
+                expected_verdict,
+                "zones accepted a non-linearizable history"
+            );
             prop_assert_eq!(
                 replay(&mut RegisterMachine::new(&partition), steps, &order),
                 Ok(())
             );
         }
         Zones::Contradiction(contradiction) => {
-            prop_assert!(!truth, "zones see {:?} where there is none", contradiction);
+            prop_assert!(
+                !expected_verdict,
+                "zones reported {:?} in a linearizable history",
+                contradiction
+            );
             let certified = certified(&partition, &contradiction, Budget::default());
-            prop_assert_ne!(certified, Some(false), "{:?} is none", contradiction);
+            prop_assert_ne!(
+                certified,
+                Some(false),
+                "a search disproved {:?}",
+                contradiction
+            );
         }
         Zones::Inapplicable => {}
     }
-    prop_assert!(!truth || refuted(&partition).is_none(), "from elsewhere");
+    prop_assert!(
+        !expected_verdict || refuted(&partition).is_none(),
+        "with an initial value"
+    );
     let by_return = |id| {
         let ret = operations.iter().find(|one| one.id == id)?.ret;
         (ret != NEVER).then(|| Place::new(ret, 0))
     };
     let answer = judge(&partition, Some(&by_return), Budget::default()).answer;
-    prop_assert_eq!(answer == Answer::Linearizable, truth, "from elsewhere");
+    prop_assert_eq!(
+        answer == Answer::Linearizable,
+        expected_verdict,
+        "with an initial value"
+    );
     Ok(())
 }
 
 #[test]
-fn a_read_follows_the_command_at_its_place() {
+fn read_is_ordered_after_the_write_at_the_same_log_position() {
     use crate::checker::check::check;
     use crate::history::input::{Format, Model, read};
-    let text = include_str!(
-        "../../../tests/histories/linearizable/reads-follow-their-place.register.jsonl"
-    );
+    let text = r#"{"process": 0, "type": "invoke", "f": "read"}
+{"process": 1, "type": "invoke", "f": "write", "value": 1}
+{"process": 1, "type": "ok", "f": "write", "slot": 3, "index": 1}
+{"process": 0, "type": "ok", "f": "read", "value": 1, "slot": 3, "index": 1}"#;
     let history = read(text.as_bytes(), Format::Synod, Model::Register).expect("a history");
     let report = check(&history, Budget::default());
     assert_eq!(
@@ -425,15 +475,12 @@ fn a_read_follows_the_command_at_its_place() {
     );
 }
 
-fn against_brute_force(shape: Shape, cases: u32, most: usize) -> Seen {
+fn against_brute_force(shape: Shape, cases: u32, max_operations: usize) -> Seen {
     let seen = RefCell::new(Seen::default());
-    for honest in [true, false] {
-        let mut runner = TestRunner::new(Config {
-            failure_persistence: None,
-            ..Config::with_cases(cases / 2)
-        });
-        let tried = runner.run(&drawn(most), |drawn| {
-            one(&drawn, shape, honest, &mut seen.borrow_mut())
+    for mostly_correct in [true, false] {
+        let mut runner = TestRunner::new(fast_config(cases / 2));
+        let tried = runner.run(&drawn(max_operations), |drawn| {
+            check_all_algorithms(&drawn, shape, mostly_correct, &mut seen.borrow_mut())
         });
         if let Err(error) = tried {
             panic!("{shape:?}: {error}");
@@ -442,25 +489,25 @@ fn against_brute_force(shape: Shape, cases: u32, most: usize) -> Seen {
     let seen = seen.into_inner();
     assert!(
         seen.linearizable > cases / 8 && seen.not > cases / 8,
-        "the histories are one-sided: {seen:?}"
+        "too few histories have one of the verdicts: {seen:?}"
     );
     eprintln!("{shape:?} {seen:?}");
     seen
 }
 
 #[test]
-fn registers() {
+fn registers_agree_with_brute_force() {
     let seen = against_brute_force(Shape::Register, 80_000, 8);
     assert!(seen.refuted > 1_000, "{seen:?}");
 }
 
 #[test]
-fn appended_registers() {
+fn appends_agree_with_brute_force() {
     against_brute_force(Shape::Appends, 60_000, 8);
 }
 
 #[test]
-fn unique_values() {
+fn unique_writes_agree_with_brute_force() {
     let seen = against_brute_force(Shape::Unique, 60_000, 8);
     assert!(seen.certified > 5_000, "{seen:?}");
     assert!(
@@ -470,7 +517,7 @@ fn unique_values() {
 }
 
 #[test]
-fn unique_appends() {
+fn unique_appends_agree_with_brute_force() {
     let seen = against_brute_force(Shape::UniqueAppends, 60_000, 8);
     assert!(
         seen.zones[0] > 5_000 && seen.zones[1] > 5_000 && seen.zones[2] < 6_000,
@@ -478,8 +525,8 @@ fn unique_appends() {
     );
 }
 
-/// Too large for brute force, but two machines and zones must agree; and a wrong read among many is
-/// found or harmless for all of them alike.
+/// These histories are too large for brute force, so the two machines, the searches and zones are
+/// compared with each other. Some histories have one altered read.
 #[test]
 fn machines_and_zones_agree_on_larger_histories() {
     use crate::checker::check::ByKey;
@@ -489,7 +536,7 @@ fn machines_and_zones_agree_on_larger_histories() {
         let (values, appends) =
             [(None, 0), (None, 15), (Some(3), 0), (Some(4), 15)][(seed % 4) as usize];
         let unknown = if seed % 3 == 0 { 6 } else { 0 };
-        let clients = 3 + u32::try_from(seed % 7).expect("small");
+        let clients = 3 + u32::try_from(seed % 7).expect("the remainder is below 7");
         let mut history = generate(Shape {
             values,
             appends,
@@ -513,7 +560,7 @@ fn machines_and_zones_agree_on_larger_histories() {
         }
         let partition = ByKey::new(&history).partition(&history, 0, &mut Renumber::default());
         let Partition { steps, events, .. } = &partition;
-        let knowing = search(
+        let look_ahead = search(
             &mut RegisterMachine::new(&partition),
             steps,
             events,
@@ -527,7 +574,7 @@ fn machines_and_zones_agree_on_larger_histories() {
             Remember::Verdict,
             Budget::default(),
         );
-        assert_eq!(knowing, exact, "seed {seed}");
+        assert_eq!(look_ahead, exact, "seed {seed}");
         let deep = depth_first(
             &mut RegisterMachine::new(&partition),
             steps,
@@ -541,26 +588,26 @@ fn machines_and_zones_agree_on_larger_histories() {
             Budget::default(),
         );
         for ending in [&deep, &shared.ending] {
-            match (ending, &knowing) {
+            match (ending, &look_ahead) {
                 (
                     Ending::Stuck {
                         operation, place, ..
                     },
                     Ending::Stuck {
                         operation: same,
-                        place: there,
+                        place: same_place,
                         ..
                     },
-                ) => assert_eq!((operation, place), (same, there), "seed {seed}"),
+                ) => assert_eq!((operation, place), (same, same_place), "seed {seed}"),
                 (Ending::Linearizable { .. }, Ending::Linearizable { .. }) => {}
-                _ => panic!("seed {seed}: {ending:?} and {knowing:?}"),
+                _ => panic!("seed {seed}: {ending:?} and {look_ahead:?}"),
             }
         }
         if let Ending::Linearizable { order } = &deep {
             let replayed = replay(&mut RegisterMachine::new(&partition), steps, order);
             assert_eq!(replayed, Ok(()), "seed {seed}");
         }
-        let linearizable = matches!(knowing, Ending::Linearizable { .. });
+        let linearizable = matches!(look_ahead, Ending::Linearizable { .. });
         match zones(&partition) {
             Zones::Order(_) => assert!(linearizable, "seed {seed}"),
             Zones::Contradiction(contradiction) => {

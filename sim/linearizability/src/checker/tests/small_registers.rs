@@ -1,15 +1,26 @@
-//! Small histories for the tests, and brute force over them.
+//! Small random register histories, and a brute-force checker for them.
 //!
-//! They are made by running operations one by one and reporting what they returned, some of it
-//! wrongly; so about half of them are linearizable, and many of the others are not by a hair.
+//! The generator runs the operations sequentially and corrupts some results. About half of the
+//! histories are linearizable, and many of the others only narrowly fail.
 
 use proptest::prelude::*;
+use proptest::test_runner::RngAlgorithm;
 
 use crate::checker::partition::Timed;
 use crate::history::recorded::{NEVER, What};
 use crate::history::values::{ABSENT, Val, Values};
 
-/// What proptest draws for an operation.
+/// Returns the configuration for a property test with many cases. The default RNG, ChaCha, is very
+/// slow in a debug build.
+pub fn fast_config(cases: u32) -> ProptestConfig {
+    ProptestConfig {
+        failure_persistence: None,
+        rng_algorithm: RngAlgorithm::XorShift,
+        ..ProptestConfig::with_cases(cases)
+    }
+}
+
+/// The random parameters of one operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Drawn {
     pub call: u8,
@@ -22,7 +33,7 @@ pub struct Drawn {
     pub wrong: bool,
 }
 
-pub fn drawn(most: usize) -> impl Strategy<Value = Vec<Drawn>> {
+pub fn drawn(max_operations: usize) -> impl Strategy<Value = Vec<Drawn>> {
     let one = (
         0..14u8,
         0..6u8,
@@ -45,19 +56,19 @@ pub fn drawn(most: usize) -> impl Strategy<Value = Vec<Drawn>> {
             wrong,
         },
     );
-    prop::collection::vec(one, 3..=most)
+    prop::collection::vec(one, 3..=max_operations)
 }
 
-/// What kind of histories are made of the draws.
+/// The kind of history to generate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Shape {
     /// Few values, written often.
     Register,
-    /// Few values, and appends of pieces of each other.
+    /// Few values, with appended suffixes that are substrings of each other.
     Appends,
     /// Every value is written once.
     Unique,
-    /// Every value and every appended piece is written once.
+    /// Every value and every appended suffix is written once.
     UniqueAppends,
 }
 
@@ -67,7 +78,7 @@ pub struct Small {
     pub values: Values,
 }
 
-pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
+pub fn small(drawn: &[Drawn], shape: Shape, mostly_correct: bool) -> Small {
     let mut values = Values::default();
     for text in ["a", "b", "ab", "aa", "ba", "aba", ""] {
         values.text(text.as_bytes());
@@ -78,7 +89,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
     let mut fresh = 0;
     let mut written = vec![ABSENT];
     let mut operations = Vec::new();
-    // The last part of each: when it takes effect, if it does.
+    // The linearization point and the index of each operation.
     let mut points: Vec<(u64, usize)> = Vec::new();
     for (id, draw) in (0u32..).zip(drawn) {
         let mut new = |values: &mut Values, few: u32| {
@@ -145,7 +156,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
         } else {
             Val(u32::from(draw.value) % few)
         };
-        let wrong = draw.wrong || !honest;
+        let wrong = draw.wrong || !mostly_correct;
         let unknown = draw.unknown && !matches!(operation.what, What::Read(_) | What::Differs(_));
         if let What::Append(tail) = operation.what {
             piece = Some(tail);
@@ -160,7 +171,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
             What::Read(value) => {
                 *value = match piece {
                     _ if !wrong => state,
-                    // As if the last append were done once more.
+                    // Simulate a duplicate of the last append.
                     Some(piece) if draw.other % 4 == 0 => joined(&mut values, state, piece),
                     _ => any,
                 };
@@ -170,7 +181,7 @@ pub fn small(drawn: &[Drawn], shape: Shape, honest: bool) -> Small {
             What::Append(tail) => state = joined(&mut values, state, *tail),
             What::Cas { expected, new } if *expected == state => state = *new,
             What::Cas { .. } if unknown || wrong => {}
-            // A compare-and-set that fails has seen what was there.
+            // A failed compare-and-set is a read of the current value.
             What::Cas { .. } => operation.what = What::Read(state),
         }
     }
@@ -188,7 +199,7 @@ pub fn joined(values: &mut Values, head: Val, tail: Val) -> Val {
     values.text(&whole)
 }
 
-/// Tries every order; times are compared as they are.
+/// Returns whether the operations are linearizable, by trying every order on the raw timestamps.
 pub fn brute_force(
     operations: &[Timed],
     values: &mut Values,
