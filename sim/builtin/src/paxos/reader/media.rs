@@ -326,82 +326,8 @@ fn promise(sector: &[u8]) -> Option<(u64, u8)> {
     (sound && &sector[4..8] == PROMISE_MAGIC).then(|| (word(sector, 32), sector[48]))
 }
 
-/// Writes files by hand, for tests here and of the suite.
 #[doc(hidden)]
-pub mod by_hand {
-    use super::*;
-
-    /// The name.
-    pub fn name(name: &str) -> FileName {
-        FileName::new(name).expect("a valid file name")
-    }
-
-    /// A vote's record.
-    pub fn vote(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
-        let length = u32::try_from(VOTE_HEAD + value.len())
-            .expect("it fits")
-            .to_le_bytes();
-        [
-            &length[..],
-            &[VOTE],
-            &slot.to_le_bytes(),
-            &ballot.0.to_le_bytes(),
-            &[ballot.1],
-            value,
-        ]
-        .concat()
-    }
-
-    /// The sectors of a group from `first` on.
-    pub fn group(segment: u64, first: u32, group: u64, records: &[Vec<u8>]) -> Vec<(u32, Vec<u8>)> {
-        let payload = records.concat();
-        let count = payload.len().div_ceil(SECTOR - at::PAYLOAD);
-        let chunks = payload.chunks(SECTOR - at::PAYLOAD).enumerate();
-        chunks
-            .map(|(part, chunk)| {
-                let index = first + u32::try_from(part).expect("it fits");
-                let mut sector = vec![0; SECTOR];
-                sector[4..12].copy_from_slice(&group.to_le_bytes());
-                sector[20..22]
-                    .copy_from_slice(&u16::try_from(part).expect("it fits").to_le_bytes());
-                sector[22..24]
-                    .copy_from_slice(&u16::try_from(count).expect("it fits").to_le_bytes());
-                sector[24..26]
-                    .copy_from_slice(&u16::try_from(chunk.len()).expect("it fits").to_le_bytes());
-                sector[28..28 + chunk.len()].copy_from_slice(chunk);
-                let sum = crc32_iscsi(
-                    &[
-                        &segment.to_le_bytes()[..],
-                        &index.to_le_bytes(),
-                        &sector[4..],
-                    ]
-                    .concat(),
-                );
-                sector[..4].copy_from_slice(&sum.to_le_bytes());
-                (index, sector)
-            })
-            .collect()
-    }
-
-    /// The sector of a promise.
-    pub fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
-        let mut sector = vec![0; SECTOR];
-        sector[4..8].copy_from_slice(PROMISE_MAGIC);
-        sector[32..40].copy_from_slice(&ballot.0.to_le_bytes());
-        sector[48] = ballot.1;
-        let sum = crc32_iscsi(&sector[4..]);
-        sector[..4].copy_from_slice(&sum.to_le_bytes());
-        vec![(0, sector)]
-    }
-
-    /// Sectors as a sync tells them.
-    pub fn borrowed(sectors: &[(u32, Vec<u8>)]) -> Vec<(u32, &[u8])> {
-        sectors
-            .iter()
-            .map(|(index, sector)| (*index, sector.as_slice()))
-            .collect()
-    }
-}
+pub mod by_hand;
 
 #[cfg(test)]
 mod tests;
