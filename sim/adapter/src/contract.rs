@@ -1,42 +1,51 @@
-//! What a subject assumes of its surroundings, beyond the port: faults stay inside of it, unless a
-//! run is asked to go beyond.
+//! The fault model: the assumptions that an engine makes about links, disks, clocks and quorums.
+//!
+//! Injected faults respect these assumptions, unless a run uses `--beyond-contract`.
 
 use crate::ids::Node;
 use crate::time::Span;
 
-/// What a link from one replica to another keeps. Links of clients are datagrams for everybody.
+/// The guarantees of the links between replicas. Client links always carry datagrams.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum Links {
-    /// Nothing: a message may be lost, come late, twice, damaged, and after later ones.
+    /// No guarantees: a message may be lost, delayed, duplicated, corrupted or reordered.
     #[default]
     Datagrams,
-    /// What comes is whole, comes once, and after what was sent before it. It may not come at all.
+    /// A message may be lost. Otherwise it arrives intact, once and in the order of sending.
     Fifo,
-    /// As a connection of TCP: while a session is open all that is sent comes, whole, once and in
-    /// order. A session ends by a death of either end, by a partition that outlasts it, by a
-    /// message that a fault loses or damages, or because the receiver's buffers are full; what was
-    /// under way is lost then, the end of it without a gap. Each end is told of beginnings and
-    /// ends, of an end perhaps late: until then what it sends goes nowhere, and what the other had
-    /// sent before it died still comes.
+    /// Connections like those of TCP. While a session is open, every message arrives intact, once
+    /// and in order.
+    ///
+    /// A session ends when either end crashes, a partition outlasts its timeout, a targeted fault
+    /// drops or corrupts one of its messages, or the receiver's buffer is full. A suffix of the
+    /// messages in flight is then lost, so the receiver never sees a gap.
+    ///
+    /// Each end gets [`Input::Connected`](crate::Input::Connected) and
+    /// [`Input::Disconnected`](crate::Input::Disconnected). The latter may come late. Until then,
+    /// the messages that this end sends are dropped, and those that its peer sent before crashing
+    /// still arrive.
     Sessions,
 }
 
-/// What the disk of a replica keeps when its power or its process is gone, or an operation fails.
+/// The guarantees of a replica's disk after a power loss, a process crash or a failed operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Disks {
-    /// Bytes that are written whole or not at all, where they begin at a multiple of as many; what is
-    /// beside a write stays as it is. A multiple of 512, which every disk writes so. SQLite is told of it
-    /// by `SQLITE_IOCAP_ATOMIC4K` and its like, and `full_page_writes = off` of PostgreSQL rests on it.
-    /// A file's new length is another matter, and may be lost alone.
+    /// The size in bytes of an atomic write, a multiple of 512.
+    ///
+    /// An aligned block of this size is written completely or not at all, and neighbouring data is
+    /// unaffected. A change of the file's length is separate, and may be lost on its own. SQLite's
+    /// `SQLITE_IOCAP_ATOMIC4K` and PostgreSQL's `full_page_writes = off` make this assumption.
     pub atomic: u32,
-    /// Names are changed through a journal, as ext4 and XFS do it: a power loss undoes the latest changes
-    /// alone, and a sync of a file makes its name durable, with all that was done to names before.
-    /// fsync(2) does not promise that. LevelDB needs the order (Pillai et al., OSDI '14).
+    /// Whether directory operations are journaled, as in ext4 and XFS.
+    ///
+    /// If so, a power loss undoes only a suffix of the directory operations. An fsync of a file
+    /// also makes its name and all earlier directory operations durable, which fsync(2) does not
+    /// promise. LevelDB depends on this ordering (Pillai et al., OSDI '14).
     pub journaled: bool,
 }
 
 impl Disks {
-    /// What every disk keeps.
+    /// The weakest assumption: 512-byte sectors are atomic, and there is no journal.
     pub const ANY: Self = Self {
         atomic: 512,
         journaled: false,
@@ -49,28 +58,31 @@ impl Default for Disks {
     }
 }
 
-/// What the clocks of replicas keep.
+/// The error bounds of the replicas' clocks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Clocks {
-    /// The most by which a clock runs fast or slow, in parts per million of true time: of two, one gains
-    /// twice as much on the other at most. Such clocks go on while the machine is suspended, as
-    /// `CLOCK_BOOTTIME` does. Leases rest on it (Ongaro's dissertation, 6.4.1), as that of
-    /// Chubby's master. None: a clock may run half as fast again, or stand still.
+    /// The maximum rate error of a clock, in parts per million of true time. Two clocks may drift
+    /// apart at twice this rate.
+    ///
+    /// A clock with such a bound keeps running while its machine is suspended, like
+    /// `CLOCK_BOOTTIME`. Leases need the bound (Ongaro's dissertation, 6.4.1; Chubby's master
+    /// lease). With `None`, a clock may run up to 50% fast or slow, and stops during a suspension.
     pub drift: Option<u32>,
-    /// The most by which a wall clock is wrong, whatever makes it so: half of CockroachDB's
-    /// `--max-offset`, which is between two. None: it may show any time.
+    /// The maximum difference between a wall clock and true time, from any cause. This is half of
+    /// CockroachDB's `--max-offset`, which bounds the difference between two clocks. With `None`, a
+    /// wall clock may show any time.
     pub wall: Option<Span>,
 }
 
 impl Clocks {
-    /// What every clock keeps: the monotonic one never goes back.
+    /// The weakest assumption: the monotonic clock never goes backwards.
     pub const ANY: Self = Self {
         drift: None,
         wall: None,
     };
 }
 
-/// All majorities of the least size among so many replicas.
+/// Returns all minimal majorities of a cluster with this many replicas.
 #[must_use]
 pub fn majorities(replicas: u8) -> Vec<Vec<Node>> {
     let least = u32::from(replicas) / 2 + 1;
@@ -86,7 +98,8 @@ pub fn majorities(replicas: u8) -> Vec<Vec<Node>> {
         .collect()
 }
 
-/// The fewest replicas that these lack for one of the quorums to be among them; nobody where there are no quorums.
+/// Returns the fewest replicas that must be added to `nodes` so that they contain one of `quorums`.
+/// The result is empty if there are no quorums.
 pub fn short_of(quorums: &[Vec<Node>], nodes: &[Node]) -> Vec<Node> {
     let lacking = |quorum: &Vec<Node>| {
         let others = quorum.iter().filter(|node| !nodes.contains(node));

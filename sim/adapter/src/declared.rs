@@ -1,21 +1,21 @@
-//! All that a subject assumes of its surroundings, as one value.
+//! Collects and validates the fault model that an engine declares.
 
 use crate::contract::{Clocks, Disks, Links};
 use crate::process::{Setup, Subject};
 
-/// All that a subject assumes.
+/// An engine's assumptions about its environment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Contract {
-    /// Of the links between its replicas.
+    /// The guarantees of the links between replicas.
     pub links: Links,
-    /// Of their disks.
+    /// The guarantees of the disks.
     pub disks: Disks,
-    /// Of their clocks.
+    /// The error bounds of the clocks.
     pub clocks: Clocks,
 }
 
 impl Contract {
-    /// What this subject declares.
+    /// Returns the assumptions that `subject` declares.
     #[must_use]
     pub fn of(subject: &dyn Subject) -> Self {
         Self {
@@ -26,13 +26,14 @@ impl Contract {
     }
 }
 
-/// What of its declarations no cluster of this setup can keep.
+/// Returns an error message if [`Subject::disks`] or [`Subject::quorums`] is invalid for `setup`.
 #[must_use]
 pub fn impossible(subject: &dyn Subject, setup: &Setup) -> Option<String> {
     let (atomic, sector) = (subject.disks().atomic, Disks::ANY.atomic);
     if atomic == 0 || !atomic.is_multiple_of(sector) {
         return Some(format!(
-            "`Subject::disks` has {atomic} bytes written whole, and disks write sectors of {sector}"
+            "`Subject::disks` declares atomic writes of {atomic} bytes, which is not a positive \
+             multiple of the sector size {sector}"
         ));
     }
     let replicas = setup.replicas;
@@ -40,7 +41,8 @@ pub fn impossible(subject: &dyn Subject, setup: &Setup) -> Option<String> {
     let quorum =
         quorums.find(|quorum| quorum.is_empty() || quorum.iter().any(|node| node.0 >= replicas))?;
     Some(format!(
-        "`Subject::quorums` has {quorum:?}, and a quorum is one or more of Node(0) to Node({})",
+        "`Subject::quorums` returned {quorum:?}, but a quorum must be a non-empty subset of \
+         Node(0) to Node({})",
         replicas - 1
     ))
 }

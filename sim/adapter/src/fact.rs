@@ -2,7 +2,7 @@
 
 use synod_port::files::FileName;
 
-/// The hash under which values are compared across media, facts and messages.
+/// Returns the hash by which checkers compare log values across disks, [`Fact`]s and messages.
 #[must_use]
 pub fn value_hash(bytes: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(bytes)
@@ -11,88 +11,98 @@ pub fn value_hash(bytes: &[u8]) -> u64 {
 /// A ballot as (round, node).
 pub type BallotPair = (u64, u8);
 
-/// What a replica claims to have done. A subject that reports nothing is checked from outside
-/// alone.
+/// An instrumentation event: a step that a replica reports about itself, for the checkers.
+///
+/// The simulator collects these with [`Process::facts`](crate::Process::facts). An engine that
+/// reports none skips the checks that need them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fact {
-    /// Recovery ended.
+    /// Recovery from disk has finished.
     Recovered {
-        /// The promise it came back with.
+        /// The promised ballot that the replica recovered.
         promised: BallotPair,
-        /// All slots below are known to be chosen.
+        /// The replica knows that all slots below this one are chosen.
         chosen_below: u64,
-        /// A torn tail was cut.
+        /// Whether recovery truncated a torn write at the end of the log.
         torn: bool,
     },
-    /// The promise was raised in memory.
+    /// The replica raised its promised ballot in memory. The promise may not be durable yet.
     Promised(BallotPair),
-    /// A vote was cast in memory.
+    /// The replica accepted a value in memory (phase 2b). The accept may not be durable yet.
     Voted {
         /// The slot.
         slot: u64,
         /// The ballot.
         ballot: BallotPair,
-        /// `value_hash` of the value.
+        /// The [`value_hash`] of the value.
         value: u64,
     },
-    /// A campaign began.
+    /// The replica started phase 1 with this ballot.
     Campaigned(BallotPair),
-    /// The node leads.
+    /// The replica became leader with this ballot.
     Led(BallotPair),
-    /// The node leads no more.
+    /// The replica stopped leading with this ballot.
     SteppedDown(BallotPair),
-    /// A value is known to be chosen.
+    /// The replica learned that a value is chosen.
     Chosen {
         /// The slot.
         slot: u64,
-        /// `value_hash` of the value.
+        /// The [`value_hash`] of the value.
         value: u64,
     },
-    /// All slots below are decided, whatever is in them: Raft's commit index. Who has told that
-    /// once tells it from then on of each slot before applying it, and again after each boot.
+    /// The replica's commit index advanced. Unlike [`Fact::Chosen`], this does not name the values.
+    ///
+    /// Once a replica has reported this event, it must report each slot as committed before
+    /// applying it, also after a restart.
     Decided {
-        /// The first slot that is not known to be.
+        /// The first slot that is not known to be committed.
         below: u64,
     },
-    /// A slot was applied. Whoever tells what is executed has told before what was executed in it.
+    /// The replica applied a slot. Any [`Fact::Executed`] of the slot must come before this event.
     Applied {
         /// The slot.
         slot: u64,
-        /// `value_hash` of the value.
+        /// The [`value_hash`] of the value.
         value: u64,
-        /// A digest of the replicated state afterwards.
+        /// A digest of the state machine after the slot was applied.
         state: u64,
     },
-    /// The node goes on from a snapshot, its own after a boot or a peer's.
+    /// The replica restored its state from a snapshot: its own at boot, or a peer's.
     Installed {
-        /// All slots below are in it.
+        /// The snapshot covers all slots below this one.
         below: u64,
-        /// A digest of the replicated state.
+        /// A digest of the restored state machine.
         state: u64,
     },
-    /// Its newest snapshot is damaged, and it comes back from the one before.
+    /// The replica's newest snapshot is corrupt, so it recovered from the previous snapshot.
     FellBack,
-    /// A snapshot that one peer began to send goes on coming from another.
+    /// An interrupted snapshot transfer continued, from another peer or after a restart.
     Resumed,
-    /// A file of it is damaged, and will be replaced: nothing needed it yet.
+    /// The replica found corruption in this file before needing the data, and will replace the
+    /// file.
     FoundDamage(FileName),
-    /// Its log is damaged, and votes of it may be lost: it is no witness of what it voted for.
+    /// The replica's log is corrupt and may have lost accepts, so a repair begins. Until
+    /// [`Fact::Repaired`], the replica cannot vouch for the values that it accepted.
     ///
-    /// If the replica crashes before [`Fact::Repaired`], the repair counts as complete only if a snapshot
-    /// became durable during it.
+    /// If the replica crashes before [`Fact::Repaired`], the repair counts as complete only if a
+    /// snapshot became durable during it.
     Repairs {
-        /// Those were in slots that are chosen, as its log tells: it leaves out no other vote.
+        /// Whether the log shows that all lost accepts were in chosen slots. If so, the replica's
+        /// promises still report every other accept.
         is_chosen: bool,
     },
-    /// It is one again, for it knows all slots below, and of the votes that may be lost none that counts was for
-    /// others: so says a leadership above them, which was told of none, or its own log.
+    /// The repair is complete, and the replica counts towards quorums again.
+    ///
+    /// The replica has learned all slots below `below`, and no lost accept in a later slot can have
+    /// helped to choose a value. The evidence is either the replica's own log, or a leader whose
+    /// ballot is above the lost accepts and whose phase 1 found no accept in those later slots.
     Repaired {
-        /// The ballot of that leadership; round 0 when it is the log.
+        /// The ballot of that leader. The round is 0 if the evidence is the replica's own log.
         ballot: BallotPair,
-        /// Where what matters of them ends.
+        /// The first slot after those in which a lost accept could matter.
         below: u64,
     },
-    /// An operation was executed, not answered from memory.
+    /// The replica executed a client operation, instead of answering from its reply cache.
     Executed {
         /// The slot.
         slot: u64,
@@ -100,7 +110,7 @@ pub enum Fact {
         index: u16,
         /// The session.
         session: u64,
-        /// The request's number.
+        /// The request's sequence number in the session.
         sequence: u64,
     },
 }

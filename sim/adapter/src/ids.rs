@@ -1,6 +1,6 @@
-//! Who takes part, by number: replicas, clients, and the faults of a plan.
+//! Identifiers of replicas, clients and faults.
 
-/// The most replicas that a cluster has.
+/// The maximum number of replicas in a cluster.
 pub const REPLICAS_MAX: u8 = 9;
 
 /// A replica, numbered from 0. Shown as `r1`, `r2`, ...
@@ -11,7 +11,7 @@ pub struct Node(pub u8);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Client(pub u16);
 
-/// Who is at an end of a link.
+/// The sender or receiver of a message.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Endpoint {
     /// A replica.
@@ -20,20 +20,23 @@ pub enum Endpoint {
     Client(Client),
 }
 
-/// A fault of a plan. The number is written down with the fault and stays its own whatever is taken
-/// out beside it; every decision that belongs to the fault hangs on it.
+/// Identifies a fault in a plan.
+///
+/// The number is stored with the fault and keys its random streams. Removing other faults from the
+/// plan therefore changes neither the number nor the fault's random decisions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct FaultNumber(pub u16);
 
 impl FaultNumber {
-    /// No fault: what happens by a replica's own halt, by the script or at the heal.
+    /// Marks an event that no fault caused: a replica's own halt, a script step or the final heal.
     pub const NONE: Self = Self(0);
-    /// The highest that a plan has.
+    /// The highest fault number in a plan.
     pub const MAX: Self = Self(60_000);
-    /// The highest that a step beside a nemesis has, whose faults are numbered above.
+    /// The highest number of a scripted fault in a scenario that also has a nemesis. The nemesis
+    /// numbers its faults above the scripted ones.
     pub const MAX_OF_STEPS: Self = Self(30_000);
 
-    /// So many faults a nemesis has at most that numbers its own from here on.
+    /// Returns how many fault numbers are left above this one.
     #[must_use]
     pub const fn room_above(self) -> u16 {
         Self::MAX.0.saturating_sub(self.0)

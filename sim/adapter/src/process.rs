@@ -1,9 +1,10 @@
-//! The port: what the simulator and a subject (a consensus engine under test) say to each other. It
-//! is bytes and files.
+//! The interface between the simulator and the system under test.
 //!
-//! A subject's replica is a [`Process`]: a pure state machine that is stepped with an [`Input`] and
-//! fills [`Output`]s. What ships is what is simulated: codec, checksums, log layout and recovery
-//! are on the subject's side of this line.
+//! A [`Subject`] describes an engine and creates its replicas. Each replica is a [`Process`]: a
+//! deterministic state machine that takes an [`Input`] and produces [`Output`]s.
+//!
+//! The interface carries only bytes and file operations. The engine's production codec, checksums,
+//! log layout and recovery therefore all run in the simulation.
 
 mod reader;
 
@@ -21,217 +22,247 @@ use crate::settings::OwnSetting;
 
 pub use reader::{Acknowledged, Claim, Description, Durable, MediaReader, Promise, Reader, Report};
 
-/// How the panic begins that ends a run at once when the subject asks for what no host can do.
+/// The prefix of a panic message that reports misuse of this interface, such as a message to a
+/// replica that does not exist. The run ends at once and fails the `port` check.
 pub const MISUSE: &str = "port: ";
 
-/// The identity of every simulated cluster.
+/// The cluster id of every simulated cluster.
 pub const CLUSTER: u64 = 0x53_796e_6f64;
 
-/// The node's own clocks in nanoseconds, sampled before the step; a pause may fall between the two.
+/// A reading of the replica's clocks, in nanoseconds.
+///
+/// The clocks are read before the step. A pause may fall in between, so the reading can be stale.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Now {
-    /// The monotonic clock; it restarts at every boot.
+    /// The monotonic clock. It restarts from 0 at every boot.
     pub mono: u64,
-    /// The wall clock, since the Unix epoch; it may jump both ways.
+    /// The wall clock, since the Unix epoch. It may jump forwards or backwards.
     pub wall: u64,
 }
 
-/// What happens to a process. Others may come: a subject ignores what it does not know.
+/// An event that the simulator passes to [`Process::step`].
+///
+/// Variants may be added. A process should ignore those that it does not handle.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum Input<'a> {
     /// The process has started. Always the first input of a boot.
     Boot {
-        /// Randomness for this boot; the only one that the process ever gets.
+        /// The random seed for this boot, and the only randomness that the process may use.
         entropy: [u8; 32],
     },
-    /// Bytes from a peer, perhaps damaged on the way.
+    /// A message from a peer. It may have been corrupted in transit.
     Message {
-        /// The peer.
+        /// The sender.
         from: Node,
-        /// The bytes.
+        /// The encoded message.
         bytes: &'a Bytes,
     },
-    /// Bytes from a client, perhaps damaged on the way.
+    /// A request from a client. It may have been corrupted in transit.
     Request {
-        /// The client.
+        /// The sender.
         from: Client,
-        /// The bytes.
+        /// The request, as encoded by the engine's [`Dialect`].
         bytes: &'a Bytes,
     },
-    /// A session with a peer begins; a subject whose links are [`Links::Sessions`] hears of that.
+    /// A session with a peer has opened. Delivered only with [`Links::Sessions`], and only when
+    /// both ends are [ready](Output::Ready).
     Connected {
         /// The peer.
         peer: Node,
-        /// The session's number: the first of the two is 1, and each is higher than the last.
+        /// The session number. It starts at 1 for each pair of replicas, and increases.
         session: u64,
     },
-    /// The session with a peer has ended: what was sent last may not have come.
+    /// The session with a peer has ended. The last messages sent in it may have been lost.
     Disconnected {
         /// The peer.
         peer: Node,
-        /// The session's number.
+        /// The number of the session that ended.
         session: u64,
     },
-    /// An operator wants this replica to lead; only a subject that
-    /// [campaigns when it is asked](Subject::campaigns_when_asked) hears of that.
+    /// An operator asks this replica to start an election. Delivered only if
+    /// [`Subject::campaigns_when_asked`] is true.
     Campaign,
-    /// An operator wants a snapshot of this replica; only a subject that
-    /// [takes them when it is asked](Subject::snapshots_when_asked) hears of that.
+    /// An operator asks this replica to take a snapshot. Delivered only if
+    /// [`Subject::snapshots_when_asked`] is true.
     Snapshot,
-    /// The deadline that the process asked for has been reached.
+    /// The monotonic clock has reached [`Process::deadline`].
     Deadline,
-    /// A disk operation of this boot has ended.
+    /// A disk operation that was submitted in this boot has completed.
     Disk {
-        /// Which one.
+        /// The id that the process gave in [`Output::Disk`].
         op: OpId,
-        /// How.
+        /// The result of the operation.
         result: Result<DiskOk, DiskError>,
     },
 }
 
-/// What a process wants done, in order. A kill may fall between any two.
+/// An action that a process asks the simulator to perform.
+///
+/// The outputs of a step are performed in order. A crash may be injected between any two.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
-    /// Send bytes to a peer.
+    /// Sends a message to a peer.
     Send {
-        /// The peer.
+        /// The receiver.
         to: Node,
-        /// The bytes.
+        /// The encoded message.
         bytes: Bytes,
     },
-    /// Send bytes to a client.
+    /// Sends a reply to a client.
     Reply {
-        /// The client.
+        /// The receiver.
         to: Client,
-        /// The bytes.
+        /// The encoded reply, which [`Dialect::reply`] decodes.
         bytes: Bytes,
     },
-    /// Do something to the disk.
+    /// Submits a disk operation. Several may be in flight, and they complete in any order.
     Disk {
-        /// Comes back with the completion.
+        /// An id that the simulator returns in [`Input::Disk`].
         op: OpId,
-        /// What to do.
+        /// The operation.
         what: DiskOp,
     },
-    /// Recovery is over; the process takes part.
+    /// Reports that recovery has finished and the replica is ready to serve.
     Ready,
-    /// Something to be read in the story of the run, in its place and time: what an engine would log.
-    /// It changes nothing.
+    /// Adds a line to the run's event log. This has no effect on the run.
     Note(String),
-    /// The process stops by its own will and is not stepped again in this boot.
+    /// Stops the process voluntarily. It gets no more inputs in this boot.
+    ///
+    /// A halt that no injected fault explains fails the `unexplained-halt` check.
     Halt {
-        /// Why, for people.
+        /// A human-readable reason.
         reason: String,
-        /// The subject says that its disk no longer tells what it promised: it must not come back.
+        /// Whether the disk has lost data that the replica promised to keep. If so, the replica is
+        /// never restarted. Otherwise the simulator restarts it.
         damaged: bool,
     },
 }
 
-/// A replica of a subject.
+/// One replica of the system under test, from a boot until it crashes or halts.
+///
+/// The simulator creates a new process with [`Subject::make`] for every boot, so only the disk
+/// survives a crash. Every method must be deterministic.
 pub trait Process {
-    /// Takes one input and appends what is to be done. Never blocks, never reads anything but its
-    /// arguments.
+    /// Handles one input and appends the resulting actions to `out`.
+    ///
+    /// The simulator calls this for every event of the replica, starting with [`Input::Boot`]. It
+    /// must not block, and must depend only on `self` and its arguments.
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>);
 
-    /// When the process wants to be woken, on its own monotonic clock.
+    /// Returns the monotonic time in nanoseconds at which the process next needs
+    /// [`Input::Deadline`], or `None` if it has no timer.
+    ///
+    /// The simulator calls this after every step. Handling [`Input::Deadline`] must advance or
+    /// clear the deadline. Otherwise simulated time stops, and the run fails.
     fn deadline(&self) -> Option<u64>;
 
-    /// A copy that goes on independently, or none when the subject cannot: then the prefix is run
-    /// again.
+    /// Returns an independent copy of the process, or `None` if the engine cannot be copied.
+    ///
+    /// The simulator calls this between steps to fork a run. With `None`, it re-runs the prefix or
+    /// reboots replicas from their disks instead, and skips `fencing-audit` and branching.
     fn fork(&self) -> Option<Box<dyn Process>>;
 
-    /// Moves the facts since the last call into `into`, in order. Subjects without facts leave it
-    /// empty.
+    /// Moves the instrumentation events since the last call to the given vector, oldest first.
+    ///
+    /// The simulator calls this after every step of a run that observes them. See
+    /// [`Subject::tells_facts`].
     fn facts(&mut self, _into: &mut Vec<Fact>) {}
 
-    /// What the planted bug did in this boot: (reached, triggered).
+    /// Returns how often, in this boot, the injected bug's code was reached and how often the bug
+    /// changed the behaviour, in that order.
+    ///
+    /// The simulator calls this when the process stops, around audits and at the end of the run.
     fn bug(&self) -> (u64, u64) {
         (0, 0)
     }
 
-    /// The files of its disk that it has a use for, and perhaps some that are not there; none when it does
-    /// not say. Any other that is there when nothing is under way on the disk is left behind, unless it
-    /// heard of a failed operation within the last second.
+    /// Returns the files that the process still needs, or `None` to skip the `file-leak` check. The
+    /// list may include files that do not exist.
+    ///
+    /// The simulator calls this only while the replica is ready, its disk is idle, and no disk
+    /// operation has failed in the last second. Any file missing from the list counts as leaked.
     fn known_files(&self) -> Option<Vec<FileName>> {
         None
     }
 
-    /// The bytes of memory that this replica accounts for, roughly.
+    /// Returns an estimate of the process's memory use in bytes.
+    ///
+    /// The simulator calls this periodically to enforce the run's memory limit.
     fn accounted_bytes(&self) -> u64 {
         0
     }
 }
 
-/// How much a run looks into the subject.
+/// How much instrumentation a run enables inside the engine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum ProbeLevel {
-    /// Nothing: the code that ships.
+    /// No instrumentation, as in a production build.
     Nothing,
-    /// The planted bug, no contracts, no facts.
+    /// The injected bug only, without assertions or instrumentation events.
     BugsOnly,
-    /// Facts, and no contracts.
+    /// The injected bug and instrumentation events, without assertions.
     Facts,
-    /// Contracts and facts.
+    /// The injected bug, instrumentation events and assertions.
     #[default]
     Full,
 }
 
 impl ProbeLevel {
-    /// Whether facts are told.
+    /// Returns whether the engine should report [`Fact`]s at this level.
     #[must_use]
     pub const fn tells_facts(self) -> bool {
         matches!(self, Self::Facts | Self::Full)
     }
 }
 
-/// Which facts a subject tells.
+/// Which instrumentation events an engine reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Facts {
-    /// None.
+    /// No events.
     #[default]
     Nothing,
-    /// What it applied, the snapshots that it went on from, its own too, and if it likes how far it
-    /// knows the log to be decided.
+    /// [`Fact::Applied`], [`Fact::Installed`] (also for the replica's own snapshots), and
+    /// optionally [`Fact::Decided`].
     Applied,
-    /// All that there are.
+    /// Every kind of [`Fact`].
     All,
 }
 
-/// What is known of a bug that can be planted in a subject: for `synod bugs`, `--bug` and `hunt`.
+/// The description of an injectable bug, for `synod bugs`, `--bug` and `synod hunt`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Card {
-    /// Its name on the command line.
+    /// The bug's name on the command line.
     pub name: &'static str,
-    /// The part of the protocol that it sits in.
+    /// The part of the engine that contains the bug, such as `storage`.
     pub component: &'static str,
-    /// What it leads to.
+    /// The kind of failure that the bug causes, such as `durability-loss`.
     pub class: &'static str,
-    /// How hard it is to find: `easy`, `medium` or `hard`.
+    /// How hard the bug is to find: `easy`, `medium` or `hard`.
     pub difficulty: &'static str,
-    /// What it does.
+    /// A sentence that describes the faulty behaviour.
     pub behaviour: &'static str,
-    /// Where such a bug was seen.
+    /// The real system or publication in which such a bug occurred.
     pub source: &'static str,
 }
 
-/// What a subject needs to know to make its replicas.
+/// The configuration from which an engine creates its replicas.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Setup {
-    /// The cluster's identity; messages and files of others are refused.
+    /// The cluster id. An engine should reject messages and files of other clusters.
     pub cluster: u64,
-    /// How many replicas.
+    /// The number of replicas.
     pub replicas: u8,
-    /// The settings of the scenario.
+    /// The engine settings of this run.
     pub knobs: Knobs,
-    /// The planted bug, by name.
+    /// The name of the bug to inject, from [`Subject::bugs`].
     pub bug: Option<String>,
-    /// How much to look into it.
+    /// The instrumentation to enable.
     pub probe: ProbeLevel,
 }
 
 impl Setup {
-    /// What a replica is started with that has run before, if that is another configuration.
+    /// Returns the configuration for a replica's second and later boots, if it differs from `self`.
     pub fn after_restart(&self) -> Option<Self> {
         let segment = self.knobs.segment_after_restart;
         let mut other = (segment > 0 && segment != self.knobs.segment).then(|| self.clone())?;
@@ -239,149 +270,180 @@ impl Setup {
         Some(other)
     }
 
-    /// What a scenario says of one of the engine's [own settings](Subject::settings); none: the usual.
+    /// Returns the value of an [engine-specific option](Subject::settings), or `None` if the
+    /// scenario leaves it at its default.
     #[must_use]
     pub fn own(&self, setting: &str) -> Option<&str> {
         self.knobs.own.get(setting).map(String::as_str)
     }
 }
 
-/// A consensus engine under test.
+/// The system under test: a description of an engine, and a factory for its replicas.
+///
+/// Four methods are required. At the start of a run, the simulator calls [`format`](Self::format)
+/// for each replica and gets the client codec from [`dialect`](Self::dialect). It calls
+/// [`make`](Self::make) at every boot. [`name`](Self::name) selects the engine.
+///
+/// The other methods declare the engine's assumptions and capabilities, or enable more checks. The
+/// simulator may call them at any time, also outside a run, so each must always return the same
+/// result for the same arguments. One value serves all runs and must keep no state.
 pub trait Subject: Sync {
-    /// Its name on the command line.
+    /// Returns the engine's name for `--subject`. It may contain `a-z`, `0-9`, `-` and `_`.
     fn name(&self) -> &'static str;
 
-    /// The files of a new replica's disk, durable before its first boot.
+    /// Returns the initial files of a replica, by name and content. The simulator makes them
+    /// durable before the first boot.
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)>;
 
-    /// How the names of the files on its disks begin; none when it does not say. A fault that is
-    /// aimed at other files would hit nothing.
+    /// Returns the prefixes of the engine's file names, or an empty list to leave them undeclared.
+    ///
+    /// They are used to detect scenario faults that target files which the engine never has.
     fn files(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// A replica that has not booted yet.
+    /// Creates the process for one boot of a replica. Its first input will be [`Input::Boot`].
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process>;
 
-    /// The bugs that can be planted in it: [`Setup::bug`] has the name of one, and
-    /// [`Process::bug`] counts what it does, which a hunt asks for.
+    /// Returns the bugs that can be injected into the engine.
+    ///
+    /// [`Setup::bug`] names the bug of a run. `synod hunt` also needs the counts from
+    /// [`Process::bug`].
     fn bugs(&self) -> Vec<Card> {
         Vec::new()
     }
 
-    /// The settings that it alone has: scenarios set them in `[subject]`, and `Setup::own` tells.
+    /// Returns the engine-specific options. Scenarios set them in `[subject]`, and the engine reads
+    /// them with [`Setup::own`].
     fn settings(&self) -> &'static [OwnSetting] {
         &[]
     }
 
-    /// What its clients say and hear.
+    /// Returns the codec with which simulated clients encode requests and decode replies.
     fn dialect(&self) -> &'static dyn Dialect;
 
-    /// What it relies on of the links between its replicas.
+    /// Returns the engine's assumptions about the links between replicas.
     fn links(&self) -> Links {
         Links::Datagrams
     }
 
-    /// What it relies on of the disks of its replicas.
+    /// Returns the engine's assumptions about disks.
     fn disks(&self) -> Disks {
         Disks::ANY
     }
 
-    /// What it relies on of the clocks of its replicas.
+    /// Returns the engine's assumptions about clocks.
     fn clocks(&self) -> Clocks {
         Clocks::ANY
     }
 
-    /// The clusters that it runs in, by the number of replicas, of 1 to [`REPLICAS_MAX`]. Scenarios with
-    /// others do not apply to it.
+    /// Returns the supported cluster sizes, within 1 to [`REPLICAS_MAX`]. Scenarios with other
+    /// sizes do not apply to the engine.
     fn replicas(&self) -> RangeInclusive<u8> {
         1..=REPLICAS_MAX
     }
 
-    /// The least sets of replicas that answer for everything when nobody else is left: `last-quorum-audit`
-    /// leaves each of them alone. A core that has none of them in it is made larger until it has, and damage
-    /// to who is taken in excuses a stall. None: it has no such sets, and the core is the scenario's.
+    /// Returns the minimal quorums: the sets of replicas that can serve all acknowledged data when
+    /// every other replica is down.
+    ///
+    /// `last-quorum-audit` runs each quorum on its own. If the core (the replicas that are healed
+    /// after the fault phase) contains no quorum, the simulator adds replicas until it does.
+    /// Corruption on an added replica excuses a stall. An empty list skips the audit and leaves the
+    /// core unchanged.
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
         majorities(setup.replicas)
     }
 
-    /// How many times as long as usual it may need for what has a bound in time: the first answer
-    /// after the heal, progress, and the answers of a quorum that was left alone (20 times the
-    /// longest election timeout). At least 1.
+    /// Returns the multiplier, at least 1, for the liveness timeouts.
+    ///
+    /// It scales the limits for the first reply and for progress after the fault phase, and the
+    /// limit of `last-quorum-audit` (20 times the maximum election timeout). It does not scale the
+    /// times in a scenario's script.
     fn patience(&self) -> u32 {
         1
     }
 
-    /// So many operations of its disk may fail in one boot before a replica halts, unless something is
-    /// damaged: who halts sooner gives up too easily.
+    /// Returns how many I/O errors a replica must tolerate in one boot. A halt after this many or
+    /// fewer fails `unexplained-halt`, unless the replica's disk is corrupt or lost.
     fn disk_failures_borne(&self) -> u32 {
         0
     }
 
-    /// Whether one of its replicas leads. Where none does, each that runs is as good as a leader:
-    /// what a scenario expects of leaders holds, milestones of leaders are not asked for, and a
-    /// fault that hits the leader hits the replica that answered a client last.
+    /// Returns whether the protocol has a leader.
+    ///
+    /// Without one, every running replica satisfies a scenario's leader expectations, and leader
+    /// milestones are not required. A fault that targets the leader then hits the replica that last
+    /// replied to a client.
     fn has_leader(&self) -> bool {
         true
     }
 
-    /// Whether a replica that has no link to the leader catches up from others. If not, as in Raft, one of the
-    /// core may stay behind while a replica at the end of a chain leads.
+    /// Returns whether a replica that cannot reach the leader catches up from other peers.
+    ///
+    /// If not, as in Raft, a healed replica may stay behind while the leader is a replica that
+    /// reaches only one peer (`heal.others = "chained"`).
     fn catches_up_from_peers(&self) -> bool {
         false
     }
 
-    /// Whether a replica tries to lead when it gets [`Input::Campaign`]. Scenarios can say `campaign`
-    /// then.
+    /// Returns whether a replica starts an election on [`Input::Campaign`]. The `campaign` fault
+    /// requires this.
     fn campaigns_when_asked(&self) -> bool {
         false
     }
 
-    /// Whether a replica takes a snapshot when it gets [`Input::Snapshot`], unless nothing has happened since
-    /// the last one. Scenarios can say `snapshot` then.
+    /// Returns whether a replica takes a snapshot on [`Input::Snapshot`], provided that its state
+    /// has changed since the last snapshot. The `snapshot` fault requires this.
     fn snapshots_when_asked(&self) -> bool {
         false
     }
 
-    /// Which facts of a replicated log it tells. What it does not tell is not judged, and milestones that
-    /// are seen in facts are asked of a subject alone that tells all.
+    /// Returns which instrumentation events [`Process::facts`] reports.
+    ///
+    /// Checks that need other events are skipped. Milestones that are derived from events are
+    /// required only with [`Facts::All`].
     fn tells_facts(&self) -> Facts {
         Facts::Nothing
     }
 
-    /// Whether a session of up to 256 requests is gone only once more than `Knobs::sessions` were opened.
-    /// Then a client that is told so before was told wrong.
+    /// Returns whether a session with up to 256 requests expires only after more than
+    /// [`Knobs::sessions`] sessions were opened. If so, an earlier [`Refusal::SessionGone`] fails
+    /// the `answers` check.
     fn keeps_sessions(&self) -> bool {
         false
     }
 
-    /// Whether a replica behaves the same at every [`ProbeLevel`]. Audits then run without the probe, which is
-    /// faster.
+    /// Returns whether a replica behaves the same at every [`ProbeLevel`]. If so, audits run
+    /// without assertions and instrumentation events, which is faster.
     fn is_probe_independent(&self) -> bool {
         false
     }
 
-    /// Whether the wall clock can change anything that it does. Where it cannot, jumps of it do not
-    /// count as faults that took effect, and none is asked for.
+    /// Returns whether the engine's behaviour can depend on the wall clock. If not, clock jumps do
+    /// not count as faults that took effect, and a sweep does not require them.
     fn reads_wall_clock(&self) -> bool {
         true
     }
 
-    /// Reads its messages and its media for the checkers, by code of its own; none when the subject
-    /// does not offer that.
+    /// Returns the decoder through which checkers inspect the engine's messages and files, if the
+    /// adapter has one.
     fn reader(&self) -> Option<&'static dyn Reader> {
         None
     }
 
-    /// Whether its reader shows what is on its media.
+    /// Returns whether the engine's [`Reader`] can decode its files.
     fn shows_media(&self) -> bool {
         self.reader().is_some_and(|reader| reader.media().is_some())
     }
 
-    /// Whether this message between replicas shows that its sender leads, and at which rank: among
-    /// leaders the highest rank is the latest to win. Asked for every message, so it should look at
-    /// few bytes. Roles in scenarios rest on this and not on facts, because a run must not depend
-    /// on how closely it is watched.
+    /// Returns the sender's ballot or term as (round, node), if this peer message shows that the
+    /// sender is leader. The leader with the highest ballot counts as the current one.
+    ///
+    /// The simulator calls this for every message that is sent, so it should read few bytes. Roles
+    /// in scenarios, such as `leader`, are resolved from messages and not from [`Fact`]s, because a
+    /// run must not depend on its [`ProbeLevel`].
+    ///
+    /// By default, a `heartbeat` with the sender's own ballot shows leadership.
     fn leads(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
         let description = self.reader()?.describe(bytes)?;
         description
@@ -389,8 +451,11 @@ pub trait Subject: Sync {
             .filter(|ballot| description.kind == "heartbeat" && ballot.1 == from.0)
     }
 
-    /// Whether this message between replicas asks the others to let its sender lead, and at which
-    /// rank. Asked for every message, as [`Subject::leads`] is.
+    /// Returns the sender's ballot or term as (round, node), if this peer message starts an
+    /// election for the sender.
+    ///
+    /// The simulator calls this for every message that is sent. By default, a `prepare` with the
+    /// sender's own ballot starts an election.
     fn campaigns(&self, from: Node, bytes: &[u8]) -> Option<(u64, u8)> {
         let description = self.reader()?.describe(bytes)?;
         description
@@ -399,38 +464,48 @@ pub trait Subject: Sync {
     }
 }
 
-/// A session of a client, opaque to the simulator. 0: none yet.
+/// A client session id, opaque to the simulator. 0 means no session.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Session(pub u64);
 
-/// The client's side of the subject's protocol: stateless encoding and decoding.
+/// The client side of an engine's protocol: a stateless codec for requests and replies.
+///
+/// Simulated clients call it, and handle timeouts, retries and redirects themselves. An engine
+/// without a client protocol can use [`Plain`](crate::kit::dialect::Plain).
 pub trait Dialect: Sync {
-    /// The bytes that open a session, or none when the subject has no sessions. The nonce is the
-    /// client's own: others may use the same at the same time, and no two may get one session.
+    /// Encodes a request to open a session, or returns `None` if the engine has no sessions.
+    ///
+    /// A client calls this before its first operation and after its session has expired. Different
+    /// clients may use the same nonce at the same time, and must still get different sessions.
     fn register(&self, nonce: u64) -> Option<Bytes>;
 
-    /// Whether the subject has operations of this kind. Every subject has get and put. A client is
-    /// refused any other at once, before anything is sent.
+    /// Returns whether the engine supports this kind of operation. Get and put are required.
+    ///
+    /// A client calls this before each operation. An unsupported operation fails without being
+    /// sent.
     fn offers(&self, _action: &Action) -> bool {
         true
     }
 
-    /// The bytes of a request. `sequence` numbers the session's requests from 0; all below
-    /// `answered_below` have been answered.
+    /// Encodes an operation. A client calls this for the first attempt and for retries.
+    ///
+    /// `sequence` numbers the session's requests from 0, and stays the same in a retry. The client
+    /// needs no more replies to requests below `answered_below`.
     fn request(&self, session: Session, sequence: u64, answered_below: u64, call: &Call) -> Bytes;
 
-    /// Reads a reply; none when the bytes are damaged.
+    /// Decodes the bytes of an [`Output::Reply`], or returns `None` if they are corrupt.
     fn reply(&self, bytes: &[u8]) -> Option<Answer>;
 
-    /// Which request a client's bytes are, as its session and its number there, for the story alone;
-    /// none when they ask for a session, and when the subject does not offer this.
+    /// Decodes the session and sequence number of a request, to label it in the event log.
+    ///
+    /// Returns `None` for a request to open a session, or if the adapter does not support this.
     fn asked(&self, _bytes: &[u8]) -> Option<(Session, u64)> {
         None
     }
 }
 
 impl Answer {
-    /// The request is done, and the subject says nothing of its place.
+    /// Returns a reply that reports a completed request, without its log position.
     #[must_use]
     pub const fn done(session: Session, sequence: u64, result: Return) -> Self {
         Self::Done {
@@ -441,7 +516,7 @@ impl Answer {
         }
     }
 
-    /// Not done by this replica for this attempt.
+    /// Returns a reply that refuses this attempt of a request.
     #[must_use]
     pub const fn refused(session: Session, sequence: u64, refusal: Refusal) -> Self {
         Self::Refused {
@@ -452,47 +527,49 @@ impl Answer {
     }
 }
 
-/// A reply, as a client understands it.
+/// A decoded reply to a client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Answer {
-    /// The session that was asked for with this nonce.
+    /// A session was opened.
     Registered {
-        /// Echo.
+        /// The nonce of the request that opened the session.
         nonce: u64,
-        /// The session.
+        /// The new session.
         session: Session,
     },
-    /// The request is done.
+    /// The request completed.
     Done {
         /// The session of the request.
         session: Session,
-        /// Its number.
+        /// The request's sequence number.
         sequence: u64,
-        /// The slot and the index in it that ordered it, if the subject says; a read carries the
-        /// last slot that it saw, with index `u16::MAX`, or none when it saw none; one that went through
-        /// the log has its own place there.
+        /// The request's log position as (slot, index in the batch), for the `log-order` check, or
+        /// `None` if the engine does not report positions.
+        ///
+        /// A read that bypasses the log reports the last slot that it observed with index
+        /// `u16::MAX`, or `None` if it observed no slot.
         place: Option<(u64, u16)>,
         /// The result.
         result: Return,
     },
-    /// Not done by this replica for this attempt.
+    /// The replica refused this attempt of the request.
     Refused {
-        /// The session of the request, or 0 for a registration or unknown.
+        /// The session of the request. 0 if it is unknown, or the request was to open a session.
         session: Session,
-        /// Its number, or the registration's nonce.
+        /// The request's sequence number, or the nonce of a request to open a session.
         sequence: u64,
-        /// What may become of it.
+        /// The reason for the refusal.
         refusal: Refusal,
     },
 }
 
-/// What may become of a request that a replica refuses.
+/// The reason why a replica refused a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Refusal {
-    /// Another replica may do it, or this one later; who leads, as far as the replica knows.
+    /// The client may retry, here or at another replica. Holds the leader, if the replica knows it.
     Retry(Option<Node>),
-    /// Nobody will ever do it: it does not fit anywhere.
+    /// No replica will ever execute the request, for example because it is too large.
     Never,
-    /// The session is gone for good; the outcome of requests in it is unknown.
+    /// The session has expired. The outcome of its outstanding requests is unknown.
     SessionGone,
 }

@@ -4,44 +4,44 @@ use std::collections::BTreeMap;
 
 use crate::time::Span;
 
-/// Engine settings that scenarios vary; an engine that lacks one ignores it.
+/// The engine settings that a scenario can vary. An engine ignores those that it does not have.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Knobs {
-    /// Undecided slots in flight.
+    /// The maximum number of slots that are proposed but not yet chosen.
     pub window: u32,
-    /// Commands in a batch.
+    /// The maximum number of commands in a batch.
     pub batch: u32,
-    /// How long a batch waits for company.
+    /// How long a batch that is not full waits for more commands.
     pub batch_delay: Span,
-    /// Commands that wait for a place in the window.
+    /// The maximum number of commands that wait for a free slot in the window.
     pub queue: u32,
-    /// Records that wait for the disk before no more are taken in.
+    /// The number of log records waiting for the disk at which a replica stops taking more.
     pub backlog: u32,
-    /// Bytes of a log segment.
+    /// The size of a log segment in bytes.
     pub segment: u32,
-    /// So it is for a replica that has run before: its configuration has changed. 0: it has not.
+    /// The segment size in bytes from a replica's second boot on, to simulate a changed
+    /// configuration. With 0, the size does not change.
     pub segment_after_restart: u32,
-    /// Bytes of values in one message.
+    /// The maximum number of value bytes in one message.
     pub message: u32,
-    /// Sessions kept.
+    /// The maximum number of client sessions that a replica keeps.
     pub sessions: u32,
-    /// Slots between two snapshots; 0: none is taken for their sake.
+    /// The number of applied slots that triggers a snapshot. 0 disables this trigger.
     pub snapshot: u32,
-    /// Bytes of applied values between two snapshots; 0: none is taken for their sake.
+    /// The number of applied value bytes that triggers a snapshot. 0 disables this trigger.
     pub snapshot_bytes: u32,
-    /// Between two pieces of its files that it reads only to see whether they are intact; 0: it reads
-    /// none.
+    /// The interval between background reads that check files for corruption. 0 disables them.
     pub scrub: Span,
-    /// What its disk writes as one, in bytes: 512 to 4,096, a power of two. A power loss that catches it
-    /// at that may take what else is in the block.
+    /// The disk's physical block size in bytes, a power of two from 512 to 4,096. A power loss
+    /// during a write may destroy the other data in the same block.
     pub block: u32,
-    /// Shortest and longest election timeout.
+    /// The minimum and maximum election timeout.
     pub election_timeout: (Span, Span),
-    /// Between heartbeats.
+    /// The interval between heartbeats.
     pub heartbeat: Span,
-    /// Before an unanswered message is sent again.
+    /// How long to wait before retransmitting an unanswered message.
     pub retransmit: Span,
-    /// What `[subject]` says: settings that one engine alone has, by name.
+    /// The values of the engine-specific options in the scenario's `[subject]` table, by name.
     pub own: BTreeMap<String, String>,
 }
 
@@ -69,13 +69,14 @@ impl Default for Knobs {
     }
 }
 
-/// A setting that one engine has and others do not.
+/// An engine-specific option. Scenarios set it in `[subject]`, and the command line with
+/// `--set subject.NAME=VALUE`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OwnSetting {
-    /// Its key in `[subject]`; `name` is taken.
+    /// The option's key in `[subject]`. The key `name` is reserved.
     pub name: &'static str,
-    /// What it can be, the usual first.
+    /// The allowed values, the default first.
     pub values: &'static [&'static str],
-    /// What it does.
+    /// A description of the option, for users.
     pub doc: &'static str,
 }

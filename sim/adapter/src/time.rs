@@ -6,8 +6,8 @@ use std::ops::{Add, AddAssign, Sub};
 
 use serde::{Deserialize, Serialize};
 
-/// A moment of the run, in nanoseconds since its start. True time: only the simulator sees it;
-/// nodes see clocks that drift.
+/// A point in true time, in nanoseconds since the start of the run. Only the simulator sees true
+/// time; replicas see clocks that drift.
 #[derive(
     Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default, Serialize, Deserialize,
 )]
@@ -18,19 +18,19 @@ pub struct Instant(pub u64);
 pub struct Span(pub u64);
 
 impl Span {
-    /// So many microseconds.
+    /// Returns a span of `us` microseconds.
     #[must_use]
     pub const fn from_micros(us: u64) -> Self {
         Self(us * 1_000)
     }
 
-    /// So many milliseconds.
+    /// Returns a span of `ms` milliseconds.
     #[must_use]
     pub const fn from_millis(ms: u64) -> Self {
         Self(ms * 1_000_000)
     }
 
-    /// So many seconds.
+    /// Returns a span of `s` seconds.
     #[must_use]
     pub const fn from_secs(s: u64) -> Self {
         Self(s * 1_000_000_000)
@@ -65,7 +65,7 @@ impl Add for Span {
 }
 
 impl fmt::Display for Span {
-    /// The shortest exact form with one unit: `150ms`, `1500us`, `7ns`, `2s`.
+    /// Writes the shortest exact form with one unit: `150ms`, `1500us`, `7ns`, `2s`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
             0 => f.write_str("0s"),
@@ -78,7 +78,7 @@ impl fmt::Display for Span {
 }
 
 impl fmt::Display for Instant {
-    /// Seconds with six decimals: `12.003450`.
+    /// Writes seconds with six decimals: `12.003450`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,

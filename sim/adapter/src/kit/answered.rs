@@ -1,5 +1,7 @@
-//! Exactly-once: what was answered to whom. A client numbers its requests from 0, sends each until it
-//! has an answer, and says with each below which number it has all answers.
+//! A reply cache that gives retried requests exactly-once semantics.
+//!
+//! A client numbers its requests from 0 and retries each until it has a reply. Every request also
+//! carries `answered_below`, the sequence number below which the client needs no more replies.
 
 use std::collections::BTreeMap;
 
@@ -8,58 +10,70 @@ use synod_linearizability::history::operation::Return;
 use crate::kit::dialect::{read_return, write_return};
 use crate::kit::frame::{Packed, pack, unpack};
 
-/// What is known of a request.
+/// The status of a request in the reply cache.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Before {
-    /// It was never done.
+    /// The request has not been executed.
     New,
-    /// It was done, with this result.
+    /// The request was executed, with this result.
     Done(Return),
-    /// Its client has its answer: it is a late copy, which is neither done nor answered.
+    /// The request is a late duplicate whose client needs no reply. Do not execute or answer it.
     Past,
 }
 
-/// The results that may be asked for again, by client or session. A part of the replicated state: a
-/// replica that forgets it does a retried command twice.
+/// The results that clients may still ask for, by client or session id.
+///
+/// The cache is part of the replicated state and belongs in snapshots. A replica that loses it
+/// executes retried commands twice.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Answered {
     by: BTreeMap<u64, Of>,
 }
 
+/// The cached results of one client, by sequence number.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Of {
+    /// The highest `answered_below` of the client's requests.
     floor: u64,
     results: BTreeMap<u64, Return>,
 }
 
 impl Answered {
-    /// What is known of request `sequence` of `who`, which says that it has all answers below
+    /// Looks up request `sequence` of `client`, after evicting that client's results below
     /// `answered_below`.
-    pub fn before(&mut self, who: u64, sequence: u64, answered_below: u64) -> Before {
-        let of = self.by.entry(who).or_default();
-        of.floor = of.floor.max(answered_below);
-        while let Some(oldest) = of.results.first_entry().filter(|it| *it.key() < of.floor) {
+    pub fn before(&mut self, client: u64, sequence: u64, answered_below: u64) -> Before {
+        let replies = self.by.entry(client).or_default();
+        replies.floor = replies.floor.max(answered_below);
+        while let Some(oldest) = replies
+            .results
+            .first_entry()
+            .filter(|entry| *entry.key() < replies.floor)
+        {
             oldest.remove();
         }
-        match of.results.get(&sequence) {
+        match replies.results.get(&sequence) {
             Some(result) => Before::Done(result.clone()),
-            None if sequence < of.floor => Before::Past,
+            None if sequence < replies.floor => Before::Past,
             None => Before::New,
         }
     }
 
-    /// It was done now.
-    pub fn done(&mut self, who: u64, sequence: u64, result: Return) {
-        let of = self.by.entry(who).or_default();
-        of.results.insert(sequence, result);
+    /// Records the result of a request that was just executed.
+    pub fn done(&mut self, client: u64, sequence: u64, result: Return) {
+        let replies = self.by.entry(client).or_default();
+        replies.results.insert(sequence, result);
     }
 
-    /// Appends all of it, for a snapshot.
+    /// Appends the encoded cache to `into`, for a snapshot.
     pub fn write(&self, into: &mut Vec<u8>) {
         pack(&[self.by.len() as u64], &[], into);
-        for (who, of) in &self.by {
-            pack(&[*who, of.floor, of.results.len() as u64], &[], into);
-            for (sequence, result) in &of.results {
+        for (client, replies) in &self.by {
+            pack(
+                &[*client, replies.floor, replies.results.len() as u64],
+                &[],
+                into,
+            );
+            for (sequence, result) in &replies.results {
                 let mut bytes = Vec::new();
                 write_return(result, &mut bytes);
                 pack(&[*sequence], &[&bytes], into);
@@ -67,7 +81,8 @@ impl Answered {
         }
     }
 
-    /// Reads what [`Answered::write`] wrote, and gives the bytes behind it; none when it is not that.
+    /// Decodes the output of [`Answered::write`]. Returns the cache and the remaining bytes, or
+    /// `None` if the input is malformed.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let Packed {
@@ -78,7 +93,7 @@ impl Answered {
         let mut by = BTreeMap::new();
         for _ in 0..count {
             let Packed {
-                words: [who, floor, count],
+                words: [client, floor, count],
                 rest: mut after,
                 ..
             } = unpack::<3, 0>(rest)?;
@@ -92,7 +107,7 @@ impl Answered {
                 results.insert(sequence, read_return(result)?);
                 after = rest;
             }
-            by.insert(who, Of { floor, results });
+            by.insert(client, Of { floor, results });
             rest = after;
         }
         Some((Self { by }, rest))
@@ -104,11 +119,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_is_done_once_and_what_is_answered_is_forgotten() {
+    fn results_are_cached_until_the_client_acknowledges_them() {
         let mut answered = Answered::default();
         assert_eq!(answered.before(7, 0, 0), Before::New);
         answered.done(7, 0, Return::Done);
-        assert_eq!(answered.before(8, 0, 0), Before::New, "another's");
+        assert_eq!(
+            answered.before(8, 0, 0),
+            Before::New,
+            "clients are independent"
+        );
         assert_eq!(answered.before(7, 0, 0), Before::Done(Return::Done));
         answered.done(7, 2, Return::Value(None));
         let mut bytes = Vec::new();

@@ -1,13 +1,14 @@
-//! Durable bytes for engines that have no files of their own. They are saved as a whole, or more is
-//! added behind them, which costs what is added.
+//! A crash-safe byte string, for engines that have no file format of their own.
 //!
-//! Each save and each addition is a file: written under another name, synced, and renamed into
-//! place. So whatever the disk loses it is there whole or not at all, and one that does not fit its
-//! checksum is damaged and not torn, which the end of one long file could not tell. An addition
-//! belongs to the save before it, and those of an earlier one mean nothing.
+//! The blob can be replaced (a save) or appended to. An append writes only the new bytes.
 //!
-//! It notices damage, and mends none; only a last addition whose file is gone is not missed. It asks the
-//! disk for one thing at a time, and takes every failure for an end: the host halts and boots again.
+//! Each save and each append is a separate file, which is written under a temporary name, synced
+//! and renamed into place. After a crash, a file is therefore complete or absent, and a checksum
+//! mismatch always means corruption. In a single long file, it could also be a torn write. Each
+//! append records the save that it extends, and appends to older saves are ignored.
+//!
+//! The blob detects corruption and missing files, except for the loss of the last append's file. It
+//! repairs nothing. It keeps one disk operation in flight, and halts the process on any I/O error.
 
 use std::collections::VecDeque;
 
@@ -16,86 +17,97 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 use crate::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack, unsealed};
 use crate::process::Output;
 
-/// How the names of its files begin: of those that count, and of one that is being written.
+/// The file name prefixes of a blob: for complete files, and for the temporary file.
 pub const FILES: [&str; 2] = ["cell", "next"];
 
-/// What an ended disk operation means.
+/// The effect of a completed disk operation on a [`Cell`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Told {
-    /// There is more to do.
+    /// The current read or write is still in progress.
     Nothing,
-    /// These bytes were read, and what was added to them. They are saved once more: an earlier boot
-    /// may have written them, and their sync failed.
+    /// Recovery has read this content, including all appends.
+    ///
+    /// The blob now saves the content again, because an earlier boot may have written it without a
+    /// successful fsync. [`Told::Saved`] follows.
     Read(Vec<u8>),
-    /// What was read or given last is durable.
+    /// The recovered content, or the last save or append, is now durable.
     Saved,
-    /// The process has to end.
+    /// The process must emit this [`Output::Halt`].
     Halt(Output),
 }
 
-/// The cell.
+/// A durable byte string that owns all files on a replica's disk.
+///
+/// Call [`boot`](Self::boot) on [`Input::Boot`](crate::Input::Boot), [`on_disk`](Self::on_disk) on
+/// every [`Input::Disk`](crate::Input::Disk), and [`pump`](Self::pump) at the end of every step.
 #[derive(Clone, Debug, Default)]
 pub struct Cell {
-    /// What the disk is to do after the thing that is under way.
+    /// The disk operations that have not been submitted yet.
     queue: VecDeque<DiskOp>,
     busy: bool,
     operations: u64,
-    /// What this boot has read so far; none once that is over.
+    /// The files that recovery has read so far. `None` outside recovery.
     found: Option<Vec<(Place, Vec<u8>)>>,
     last: Place,
-    /// The number of the save that this boot began with.
+    /// The number of the save that this boot's recovery wrote.
     boot_number: u64,
-    /// The bytes that were saved, and those that were added since.
+    /// The size in bytes of the last save. `added` is the total size of the appends since.
     saved: usize,
     added: usize,
 }
 
-/// Which save, and which addition to it: from 1 on, and 0 is the save.
+/// The position of a file as [save number, append number]. Append number 0 is the save itself.
 type Place = [u64; 2];
 
-/// A cell with more additions than these is long.
+/// The number of appends at which [`Cell::is_long`] asks for a save.
 const ADDITIONS_MAX: u64 = 32;
 
 impl Cell {
-    /// The file of a new disk.
+    /// Returns the initial file of a blob with this content, for
+    /// [`Subject::format`](crate::Subject::format).
     #[must_use]
     pub fn format(bytes: &[u8]) -> (FileName, Vec<u8>) {
         (name(0), written([0, 0], bytes))
     }
 
-    /// Begins a boot.
+    /// Starts recovery, which yields [`Told::Read`] and then [`Told::Saved`].
     pub fn boot(&mut self) {
         self.found = Some(Vec::new());
         self.queue.push_back(DiskOp::List);
     }
 
-    /// A boot counter, from [`Told::Read`] on: greater than that of every earlier boot which came to [`Told::Saved`],
-    /// unless the disk was lost. It skips numbers.
+    /// Returns a boot counter, which is valid from [`Told::Read`] on.
+    ///
+    /// The value exceeds that of every earlier boot that reached [`Told::Saved`], unless the disk
+    /// was lost. Values are not consecutive.
     #[must_use]
     pub const fn boot_number(&self) -> u64 {
         self.boot_number
     }
 
-    /// Whether nothing is being read or saved.
+    /// Returns whether no recovery, save or append is in progress.
     #[must_use]
     pub fn is_idle(&self) -> bool {
         !self.busy && self.queue.is_empty()
     }
 
-    /// Whether it is time to save all of it anew: more was added than there was, so each byte is written
-    /// twice or so in the long run; or a boot has many files to read.
+    /// Returns whether the next write should be a [`save`](Self::save) instead of an append.
+    ///
+    /// This is true once the appends exceed both 4 KiB and the size of the last save, which keeps
+    /// write amplification near 2. It is also true after 32 appends, which bounds the number of
+    /// files that recovery reads.
     #[must_use]
     pub fn is_long(&self) -> bool {
         self.added > self.saved.max(1 << 12) || self.last[1] >= ADDITIONS_MAX
     }
 
-    /// Saves these bytes in the place of all others; only when idle.
+    /// Starts replacing the content with `bytes`. The blob must be [idle](Self::is_idle).
     pub fn save(&mut self, bytes: &[u8]) {
         (self.saved, self.added) = (bytes.len(), 0);
         self.write([self.last[0] + 1, 0], bytes);
     }
 
-    /// Adds these bytes behind the others; only when idle.
+    /// Starts appending `bytes` to the content. The blob must be [idle](Self::is_idle).
     pub fn add(&mut self, bytes: &[u8]) {
         self.added += bytes.len();
         self.write([self.last[0], self.last[1] + 1], bytes);
@@ -117,7 +129,7 @@ impl Cell {
         self.queue.extend(steps);
     }
 
-    /// A disk operation has ended.
+    /// Handles the completion of the blob's disk operation.
     pub fn on_disk(&mut self, result: Result<DiskOk, DiskError>) -> Told {
         self.busy = false;
         match (result, &mut self.found) {
@@ -137,7 +149,7 @@ impl Cell {
             (Ok(DiskOk::Data(data)), Some(found)) => {
                 let Some(Packed { words, rest, .. }) = unsealed(&data).and_then(unpack::<2, 0>)
                 else {
-                    return halt("a file is damaged", true);
+                    return halt("a stored file failed its checksum", true);
                 };
                 found.push((words, rest.to_vec()));
             }
@@ -166,12 +178,12 @@ impl Cell {
         self.last = [save, 0];
         self.save(&bytes);
         self.boot_number = self.last[0];
-        // Much of it may mean nothing any more.
+        // Count the content as appended. Much of it may be obsolete, so a save is due soon.
         (self.saved, self.added) = (0, bytes.len());
         Told::Read(bytes)
     }
 
-    /// Has the disk do what is next.
+    /// Submits the next queued disk operation, unless one is in flight.
     pub fn pump(&mut self, out: &mut Vec<Output>) {
         if self.busy {
             return;
@@ -206,11 +218,11 @@ fn name(addition: u64) -> FileName {
         0 => String::new(),
         number => format!("-{number}"),
     };
-    FileName::joined(FILES[0], &number).expect("a short name")
+    FileName::joined(FILES[0], &number).expect("the name is valid")
 }
 
 fn next() -> FileName {
-    FileName::new(FILES[1]).expect("a short name")
+    FileName::new(FILES[1]).expect("the name is valid")
 }
 
 #[cfg(test)]
@@ -221,35 +233,35 @@ mod tests {
 
     type Files = BTreeMap<FileName, Vec<u8>>;
 
-    /// Does what the cell wants, up to so many operations, of which the last is torn if it writes. What
-    /// it told last, and how many there were.
-    fn work(cell: &mut Cell, files: &mut Files, most: usize) -> (Told, usize) {
-        let mut told = Told::Nothing;
+    /// Executes the blob's disk operations until it is idle, or crashes at operation `crash_at`
+    /// (from 1). A write at the crash is torn. Returns the last event and the operation count.
+    fn run_disk(cell: &mut Cell, files: &mut Files, crash_at: usize) -> (Told, usize) {
+        let mut event = Told::Nothing;
         for done in 0.. {
             let mut out = Vec::new();
             cell.pump(&mut out);
             let Some(Output::Disk { what, .. }) = out.pop() else {
-                return (told, done);
+                return (event, done);
             };
-            if let (true, DiskOp::Write { file, data, .. }) = (done + 1 == most, &what) {
+            if let (true, DiskOp::Write { file, data, .. }) = (done + 1 == crash_at, &what) {
                 files.insert(*file, data[..data.len() / 2].to_vec());
             }
-            if done + 1 >= most {
-                return (told, done + 1);
+            if done + 1 >= crash_at {
+                return (event, done + 1);
             }
-            told = match cell.on_disk(Ok(operate(files, what))) {
-                // That it saved what it read says less.
-                Told::Saved if matches!(told, Told::Read(_)) => told,
-                Told::Nothing => told,
+            event = match cell.on_disk(Ok(operate(files, what))) {
+                // Keep the recovered content, and not the `Saved` that follows it.
+                Told::Saved if matches!(event, Told::Read(_)) => event,
+                Told::Nothing => event,
                 halt @ Told::Halt(_) => return (halt, done),
                 new => new,
             };
         }
-        unreachable!("there is no last number")
+        unreachable!("the loop ends only by returning")
     }
 
-    fn operate(files: &mut Files, what: DiskOp) -> DiskOk {
-        match what {
+    fn operate(files: &mut Files, operation: DiskOp) -> DiskOk {
+        match operation {
             DiskOp::List => return DiskOk::Names(files.keys().copied().collect()),
             DiskOp::Read { file, .. } => return DiskOk::Data(files[&file].clone().into()),
             DiskOp::Create(file) => assert_eq!(files.insert(file, Vec::new()), None),
@@ -257,12 +269,12 @@ mod tests {
                 files.insert(file, data.to_vec());
             }
             DiskOp::Rename { from, to } => {
-                let bytes = files.remove(&from).expect("it is there");
+                let bytes = files.remove(&from).expect("the renamed file exists");
                 files.insert(to, bytes);
             }
             DiskOp::Remove(file) => assert!(files.remove(&file).is_some()),
             DiskOp::Sync(_) | DiskOp::SyncDir => {}
-            other => panic!("a cell wants {other:?}"),
+            other => panic!("unexpected disk operation {other:?}"),
         }
         DiskOk::Done
     }
@@ -270,17 +282,19 @@ mod tests {
     fn boot(files: &mut Files) -> (Cell, Told) {
         let mut cell = Cell::default();
         cell.boot();
-        let (told, _) = work(&mut cell, files, usize::MAX);
-        (cell, told)
+        let (event, _) = run_disk(&mut cell, files, usize::MAX);
+        (cell, event)
     }
 
-    /// `one`, then `two` and `three` added, then `four` in the place of all, and `five` added. Each is
-    /// begun when the one before is durable, and the process dies after so many disk operations.
-    fn life(most: usize) -> (Files, Vec<&'static [u8]>, bool) {
+    /// Starts from `one`, appends `two` and `three`, saves `four` and appends `five`, and crashes
+    /// at disk operation `crash_at`. Each write starts when the previous one is durable.
+    ///
+    /// Returns the files, the content after each started write, and whether all writes finished.
+    fn write_until_crash(crash_at: usize) -> (Files, Vec<&'static [u8]>, bool) {
         let mut files = Files::from([Cell::format(b"one")]);
-        let (mut cell, told) = boot(&mut files);
-        assert_eq!(told, Told::Read(b"one".to_vec()));
-        let (mut left, mut states) = (most, vec![&b"one"[..]]);
+        let (mut cell, event) = boot(&mut files);
+        assert_eq!(event, Told::Read(b"one".to_vec()));
+        let (mut left, mut states) = (crash_at, vec![&b"one"[..]]);
         for (whole, bytes, state) in [
             (false, &b"two"[..], &b"onetwo"[..]),
             (false, b"three", b"onetwothree"),
@@ -293,54 +307,57 @@ mod tests {
             } else {
                 cell.add(bytes);
             }
-            let (told, done) = work(&mut cell, &mut files, left);
+            let (event, done) = run_disk(&mut cell, &mut files, left);
             left -= done;
             if left == 0 {
                 return (files, states, false);
             }
-            assert_eq!(told, Told::Saved);
+            assert_eq!(event, Told::Saved);
         }
         (files, states, true)
     }
 
     #[test]
-    fn wherever_it_dies_it_has_what_was_durable_or_what_came_next() {
-        for most in 1.. {
-            let (mut files, states, is_over) = life(most);
+    fn a_crash_at_any_operation_leaves_the_old_or_the_new_content() {
+        for crash_at in 1.. {
+            let (mut files, states, is_over) = write_until_crash(crash_at);
             let (mut cell, Told::Read(bytes)) = boot(&mut files) else {
-                panic!("after {most} operations it does not come back");
+                panic!("recovery failed after a crash at operation {crash_at}");
             };
             assert!(
                 cell.boot_number() > 1,
-                "{most}: the first boot has had that"
+                "{crash_at}: the first boot's number was reused"
             );
             let last = &states[states.len() - 2..];
-            assert!(last.contains(&&bytes[..]), "{most}: {bytes:?}, {last:?}");
-            // What is added then belongs to what was read, and to nothing before it.
+            assert!(
+                last.contains(&&bytes[..]),
+                "{crash_at}: {bytes:?}, {last:?}"
+            );
+            // An append after recovery extends the recovered content, and no older save.
             cell.add(b"more");
-            work(&mut cell, &mut files, usize::MAX);
+            run_disk(&mut cell, &mut files, usize::MAX);
             let more = [&bytes[..], b"more"].concat();
-            let (next, told) = boot(&mut files);
-            assert_eq!(told, Told::Read(more), "{most}");
-            assert!(next.boot_number() > cell.boot_number(), "{most}");
+            let (next, event) = boot(&mut files);
+            assert_eq!(event, Told::Read(more), "{crash_at}");
+            assert!(next.boot_number() > cell.boot_number(), "{crash_at}");
             if is_over {
-                assert!(most > 15, "{most}");
+                assert!(crash_at > 15, "{crash_at}");
                 return;
             }
         }
     }
 
     #[test]
-    fn damage_is_told_from_a_failing_disk() {
+    fn corruption_is_distinguished_from_an_io_error() {
         let damaged = |files: &mut Files| match boot(files).1 {
             Told::Halt(Output::Halt { damaged, .. }) => damaged,
             _ => false,
         };
-        let (files, _, _) = life(usize::MAX);
+        let (files, _, _) = write_until_crash(usize::MAX);
         assert_eq!(
             files.len(),
             3,
-            "a save, its addition, and one of the save before"
+            "expected a save, its append, and a stale append of the previous save"
         );
         for (file, bytes) in &files {
             for at in 0..bytes.len() {
@@ -357,7 +374,7 @@ mod tests {
         let mut cell = Cell::default();
         cell.boot();
         let Told::Halt(Output::Halt { damaged, .. }) = cell.on_disk(Err(DiskError::Io)) else {
-            panic!("it goes on");
+            panic!("an I/O error must halt");
         };
         assert!(!damaged);
     }

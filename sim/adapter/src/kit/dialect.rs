@@ -1,5 +1,5 @@
-//! A client protocol for engines that have none: requests and replies as bytes with a checksum, and
-//! commands as bytes for a log.
+//! A checksummed client protocol for engines that have none, and an encoding of commands and
+//! results for logs and snapshots.
 
 use synod_linearizability::history::operation::{Action, Call, Return};
 use synod_port::files::Bytes;
@@ -8,33 +8,37 @@ use crate::ids::{Client, Node};
 use crate::kit::frame::{Packed, pack, sealed, unpack, unsealed};
 use crate::process::{Answer, Dialect, Output, Refusal, Session};
 
-/// The dialect. A replica reads what comes with [`request`], and answers with [`reply`].
+/// The kit's client codec. A replica decodes requests with [`request`] and answers with [`reply`].
 #[derive(Clone, Copy, Debug)]
 pub struct Plain {
-    /// Clients open a session before they ask for anything.
+    /// Whether clients open a session before their first operation.
     pub sessions: bool,
-    /// The operations that the engine has.
+    /// Returns whether the engine supports an operation.
     pub offers: fn(&Action) -> bool,
 }
 
-/// What a client asks of a replica.
+/// A decoded client request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Request {
-    /// A session, to be answered with [`Answer::Registered`] and this nonce.
+    /// Opens a session. Reply with [`Answer::Registered`] and this nonce.
     Open(u64),
-    /// An operation, to be answered with [`Answer::Done`] or [`Answer::Refused`]. Its session (0
-    /// without sessions, where the client's number stands for one); its number in the session, from
-    /// 0 on, which it keeps when it is sent again; the number below which all have been answered.
+    /// Invokes an operation. Reply with [`Answer::Done`] or [`Answer::Refused`].
+    ///
+    /// The fields are:
+    /// 1. The session. Without sessions it is 0, and the [`Client`] identifies the sender.
+    /// 2. The sequence number, which starts at 0 and stays the same in a retry.
+    /// 3. The sequence number below which the client needs no more replies.
+    /// 4. The operation.
     Call(Session, u64, u64, Call),
 }
 
 impl Plain {
-    /// All operations, and no sessions: a client is told from others by its number.
+    /// Supports all operations, without sessions. Clients are identified by their number.
     pub const WITHOUT_SESSIONS: Self = Self {
         sessions: false,
         offers: |_| true,
     };
-    /// All operations, in sessions.
+    /// Supports all operations, with sessions.
     pub const WITH_SESSIONS: Self = Self {
         sessions: true,
         offers: |_| true,
@@ -104,7 +108,7 @@ impl Dialect for Plain {
     }
 }
 
-// The kinds of what is said.
+// Tags of requests and replies.
 const OPEN: u64 = 1;
 const CALL: u64 = 2;
 const DONE: u64 = 3;
@@ -112,17 +116,17 @@ const RETRY: u64 = 4;
 const NEVER: u64 = 5;
 const GONE: u64 = 6;
 
-// The kinds of results.
+// Tags of results.
 const DID: u64 = 0;
 const VALUE: u64 = 1;
 const ABSENT: u64 = 2;
 const MISMATCH: u64 = 3;
 const MISMATCH_ABSENT: u64 = 4;
 
-// The kind of a compare-and-set of an absent value; the others have their numbers as actions.
+// The tag of a compare-and-set that expects no value. Other commands use `Action::kind`.
 const CAS_ABSENT: u64 = 5;
 
-/// What a client's bytes ask for; none when they are damaged.
+/// Decodes a client request, or returns `None` if the bytes are corrupt.
 #[must_use]
 pub fn request(bytes: &[u8]) -> Option<Request> {
     let bytes = unsealed(bytes)?;
@@ -147,7 +151,7 @@ pub fn request(bytes: &[u8]) -> Option<Request> {
     }
 }
 
-/// Answers a client.
+/// Returns the output that sends `answer` to a client.
 #[must_use]
 pub fn reply(to: Client, answer: &Answer) -> Output {
     let bytes = bytes(answer);
@@ -190,9 +194,9 @@ fn bytes(answer: &Answer) -> Bytes {
     }
 }
 
-/// Appends the bytes of a command.
+/// Appends an encoded command to `into`.
 pub fn write_call(call: &Call, into: &mut Vec<u8>) {
-    let (kind, one, two): (u64, &[u8], &[u8]) = match &call.action {
+    let (kind, value, expected): (u64, &[u8], &[u8]) = match &call.action {
         Action::Get | Action::Delete => (call.action.kind() as u64, b"", b""),
         Action::Put(text) | Action::Append(text) => (call.action.kind() as u64, text, b""),
         Action::Cas {
@@ -204,29 +208,29 @@ pub fn write_call(call: &Call, into: &mut Vec<u8>) {
             new,
         } => (CAS_ABSENT, new, b""),
     };
-    pack(&[kind], &[&call.key, one, two], into);
+    pack(&[kind], &[&call.key, value, expected], into);
 }
 
-/// Reads a command; none when the bytes are none.
+/// Decodes the output of [`write_call`], or returns `None` if the input is malformed.
 #[must_use]
 pub fn read_call(bytes: &[u8]) -> Option<Call> {
     let Packed {
         words: [kind],
-        texts: [key, one, two],
+        texts: [key, value, expected],
         ..
     } = unpack(bytes)?;
     let action = match kind {
         0 => Action::Get,
-        1 => Action::Put(one.into()),
-        2 => Action::Append(one.into()),
+        1 => Action::Put(value.into()),
+        2 => Action::Append(value.into()),
         3 => Action::Cas {
-            expected: Some(two.into()),
-            new: one.into(),
+            expected: Some(expected.into()),
+            new: value.into(),
         },
         4 => Action::Delete,
         CAS_ABSENT => Action::Cas {
             expected: None,
-            new: one.into(),
+            new: value.into(),
         },
         _ => return None,
     };
@@ -234,7 +238,7 @@ pub fn read_call(bytes: &[u8]) -> Option<Call> {
     Some(Call { key, action })
 }
 
-/// Appends the bytes of a result.
+/// Appends an encoded result to `into`.
 pub fn write_return(result: &Return, into: &mut Vec<u8>) {
     let (kind, text): (u64, &[u8]) = match result {
         Return::Done => (DID, b""),
@@ -246,7 +250,7 @@ pub fn write_return(result: &Return, into: &mut Vec<u8>) {
     pack(&[kind], &[text], into);
 }
 
-/// Reads a result; none when the bytes are none.
+/// Decodes the output of [`write_return`], or returns `None` if the input is malformed.
 #[must_use]
 pub fn read_return(bytes: &[u8]) -> Option<Return> {
     let Packed {
@@ -278,7 +282,7 @@ mod tests {
     const DIALECT: Plain = Plain::WITH_SESSIONS;
 
     #[test]
-    fn what_a_client_asks_for_is_understood() {
+    fn requests_round_trip() {
         let text = |text: &str| Text::from(text.as_bytes());
         let cas = |expected: Option<&str>| Action::Cas {
             expected: expected.map(text),
@@ -297,17 +301,17 @@ mod tests {
             let key = text("k");
             let call = Call { key, action };
             let bytes = DIALECT.request(Session(3), 4, 2, &call);
-            let asked = Request::Call(Session(3), 4, 2, call);
-            assert_eq!(request(&bytes), Some(asked));
+            let expected = Request::Call(Session(3), 4, 2, call);
+            assert_eq!(request(&bytes), Some(expected));
             assert_eq!(DIALECT.asked(&bytes), Some((Session(3), 4)));
             assert_eq!(request(&bytes[1..]), None);
         }
-        let open = DIALECT.register(9).expect("it has sessions");
+        let open = DIALECT.register(9).expect("the codec uses sessions");
         assert_eq!(request(&open), Some(Request::Open(9)));
     }
 
     #[test]
-    fn what_a_replica_answers_is_understood() {
+    fn replies_round_trip() {
         let value = Some(Text::from(&b"v"[..]));
         let results = [
             Return::Done,

@@ -1,23 +1,25 @@
-//! Frames for engines that have no codec of their own: words and strings of bytes, packed one after
-//! the other, and a checksum behind them.
+//! A minimal binary encoding, for engines that have no codec of their own.
+//!
+//! A frame is a sequence of little-endian `u64` words, then byte strings that each have a `u32`
+//! length prefix. [`sealed`] appends a checksum.
 
 use xxhash_rust::xxh3::xxh3_64;
 
-/// What was packed, and the bytes after it.
+/// The result of [`unpack`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Packed<'a, const WORDS: usize, const TEXTS: usize> {
-    /// The words.
+    /// The decoded words.
     pub words: [u64; WORDS],
-    /// The strings of bytes.
+    /// The decoded byte strings.
     pub texts: [&'a [u8]; TEXTS],
-    /// What follows.
+    /// The remaining input.
     pub rest: &'a [u8],
 }
 
-/// Appends the words, then each string with its length before it.
+/// Appends the words and then the length-prefixed byte strings to `into`.
 ///
 /// # Panics
-/// On a string of 4 GiB or more.
+/// Panics if a string has 4 GiB or more.
 pub fn pack(words: &[u64], texts: &[&[u8]], into: &mut Vec<u8>) {
     into.reserve(8 * words.len() + texts.iter().map(|text| 4 + text.len()).sum::<usize>());
     words
@@ -33,7 +35,7 @@ pub fn pack(words: &[u64], texts: &[&[u8]], into: &mut Vec<u8>) {
     }
 }
 
-/// Reads so many words and strings; none when there are fewer.
+/// Decodes `WORDS` words and `TEXTS` byte strings, or returns `None` if the input is too short.
 #[must_use]
 pub fn unpack<const WORDS: usize, const TEXTS: usize>(
     mut rest: &[u8],
@@ -50,21 +52,21 @@ pub fn unpack<const WORDS: usize, const TEXTS: usize>(
     Some(Packed { words, texts, rest })
 }
 
-/// So many bytes longer is what has its checksum.
+/// The size of the checksum in bytes.
 pub(super) const SEAL_BYTES: usize = 8;
 
-/// The bytes with their checksum.
+/// Returns `bytes` followed by their XXH3 checksum.
 #[must_use]
 pub fn sealed(mut bytes: Vec<u8>) -> Vec<u8> {
     bytes.extend_from_slice(&xxh3_64(&bytes).to_le_bytes());
     bytes
 }
 
-/// The bytes without their checksum; none when it does not fit them.
+/// Verifies and strips the checksum that [`sealed`] appended. Returns `None` on a mismatch.
 #[must_use]
 pub fn unsealed(bytes: &[u8]) -> Option<&[u8]> {
-    let (bytes, seal) = bytes.split_last_chunk()?;
-    (xxh3_64(bytes) == u64::from_le_bytes(*seal)).then_some(bytes)
+    let (bytes, checksum) = bytes.split_last_chunk()?;
+    (xxh3_64(bytes) == u64::from_le_bytes(*checksum)).then_some(bytes)
 }
 
 #[cfg(test)]
@@ -72,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_packed_is_unpacked_and_nothing_less() {
+    fn a_frame_round_trips_and_a_truncated_frame_is_rejected() {
         let mut bytes = Vec::new();
         pack(&[1, u64::MAX], &[b"key", b""], &mut bytes);
         let whole = Packed {
@@ -87,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_seal_tells_every_flipped_byte_and_every_length() {
+    fn the_checksum_detects_bit_flips_and_truncation() {
         let bytes = sealed(b"something".to_vec());
         assert_eq!(unsealed(&bytes), Some(&b"something"[..]));
         for at in 0..bytes.len() {

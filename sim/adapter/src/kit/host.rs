@@ -1,5 +1,5 @@
-//! What an engine that only orders commands hands over to its [`Service`](super::service::Service):
-//! messages, and what is decided; and what becomes of that.
+//! The handle through which a [`ReplicatedLog`](crate::ReplicatedLog) sends messages, applies
+//! committed entries and completes reads.
 
 use std::collections::BTreeMap;
 
@@ -13,27 +13,32 @@ use crate::kit::frame::{Packed, SEAL_BYTES, pack, sealed, unpack};
 use crate::kit::machine::{Came, Machine, Proposal};
 use crate::process::{Answer, Card, Output, Session};
 
-/// What a message is, for stories, aimed faults and roles. No engine sees it.
+/// Metadata of a message, for the event log, targeted faults and leader detection. The receiving
+/// engine does not see it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Label {
-    /// One of [`ReplicatedLog::KINDS`](super::service::ReplicatedLog::KINDS).
+    /// The kind of message, from [`ReplicatedLog::KINDS`](crate::ReplicatedLog::KINDS).
     pub kind: &'static str,
-    /// The ballot that it is of, as (round, node), where the node leads or would lead. Who sends a
-    /// ballot of its own campaigns with `prepare`, and leads with anything else.
+    /// The message's ballot or term as (round, leader or candidate).
+    ///
+    /// If the sender names itself, a `prepare` shows that it is a candidate, and any other kind
+    /// shows that it is leader.
     pub ballot: Option<(u64, Node)>,
 }
 
-/// When something leaves.
+/// Whether a message or reply must wait for the disk.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Leaves {
-    /// Now: it rests on nothing that is not on the disk. On links that keep an order, a message goes
-    /// behind those that wait for the disk and are for the same peer.
+    /// Send at the end of this step. Use this if the content depends on no unsynced state.
+    ///
+    /// On ordered links, a message still queues behind earlier messages to the same peer that wait
+    /// for the disk.
     AtOnce,
-    /// When all is on the disk that the engine has to store by now.
+    /// Send once all of the engine's state changes so far are durable.
     WhenStored,
 }
 
-/// What came of a command, for its client.
+/// The result of an executed command. Pass it to [`Host::answer`] to reply to the client.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
     proposal: u64,
@@ -41,118 +46,127 @@ pub struct Outcome {
     answer: Answer,
 }
 
-/// To whom an engine hands what it wants done.
+/// The engine's handle to the network, the state machine and the clients.
 #[derive(Clone, Debug, Default)]
 pub struct Host {
     pub(super) kinds: &'static [&'static str],
     pub(super) machine: Machine,
-    /// The log is done to the machine below this index.
+    /// The index of the next entry to apply.
     pub(super) applied: u64,
-    /// The most that was told to be decided.
+    /// The highest commit index reported so far.
     pub(super) decided: u64,
-    /// The requests that were proposed here, with the client and its number, by proposal.
+    /// The client and sequence number of each pending local proposal, by proposal number.
     pub(super) asked: BTreeMap<u64, (Client, u64)>,
-    /// The index at which each request was done, where this replica has seen that.
+    /// The log index of each request that this process executed, by client and sequence number.
     pub(super) done: BTreeMap<(Client, u64), u64>,
     pub(super) reads: BTreeMap<u64, Read>,
     pub(super) last_read: u64,
     pub(super) clock: u64,
+    /// The outputs to emit at the end of this step.
     pub(super) now: Vec<Output>,
-    /// What rests on what is to be stored next, and on what is being stored.
+    /// The outputs that wait for the next write to the disk.
     pub(super) waiting: Vec<Output>,
+    /// The outputs that wait for the write in progress.
     pub(super) covered: Vec<Output>,
-    /// Whether anybody looks at facts. Each is told when all is on the disk that the engine had to store
-    /// by then: before, it may not be decided.
+    /// Whether the run observes instrumentation events.
     pub(super) is_watched: bool,
     pub(super) facts: Telling,
-    /// Whether the links keep the order of what is sent.
+    /// Whether the links deliver messages in order.
     pub(super) in_order: bool,
-    /// The planted bug, by name, and how often it changed something.
+    /// The name of the injected bug. `triggered` counts how often it changed the behaviour.
     pub(super) bug: Option<String>,
     pub(super) triggered: u64,
 }
 
-/// Facts that rest on what is to be stored next, on what is being stored, and on nothing more.
+/// Instrumentation events, which are held back until the engine's earlier changes are durable.
+/// Before that, an entry that the engine has applied may not be committed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Telling {
+    /// The events that wait for the next write to the disk.
     waiting: Vec<Fact>,
+    /// The events that wait for the write in progress.
     covered: Vec<Fact>,
+    /// The events that the simulator may collect.
     pub(super) told: Vec<Fact>,
 }
 
-/// A read, and the index below which it has to see the log, once that is known.
+/// A client read that has not been answered yet.
 #[derive(Clone, Debug)]
 pub(super) struct Read {
     pub(super) client: Client,
     pub(super) sequence: u64,
     pub(super) key: Text,
+    /// The read index and the send policy of the reply, once the engine has confirmed the read.
     pub(super) below: Option<(u64, Leaves)>,
 }
 
 impl Host {
-    /// The replica's monotonic clock, in nanoseconds since its boot.
+    /// Returns the replica's monotonic clock, in nanoseconds since its boot.
     #[must_use]
     pub const fn clock(&self) -> u64 {
         self.clock
     }
 
-    /// Sends a message to a peer.
+    /// Sends a message to a peer. The kit adds the label and a checksum.
     ///
     /// # Panics
-    /// When its kind is none of the engine's.
-    pub fn send(&mut self, to: Node, label: Label, bytes: &[u8], leaves: Leaves) {
+    /// Panics if `label.kind` is not in [`ReplicatedLog::KINDS`](crate::ReplicatedLog::KINDS).
+    pub fn send(&mut self, to: Node, label: Label, bytes: &[u8], policy: Leaves) {
         let bytes = sealed(labelled(self.kinds, label, bytes)).into();
         let message = Output::Send { to, bytes };
-        let is_held = self.in_order && leaves == Leaves::AtOnce;
-        let same = |other: &Output| matches!(other, Output::Send { to: peer, .. } if *peer == to);
+        let must_keep_order = self.in_order && policy == Leaves::AtOnce;
+        let same_peer =
+            |other: &Output| matches!(other, Output::Send { to: peer, .. } if *peer == to);
         let held = [&mut self.waiting, &mut self.covered]
             .into_iter()
-            .find(|queue| is_held && queue.iter().any(same));
+            .find(|queue| must_keep_order && queue.iter().any(same_peer));
         match held {
             Some(queue) => queue.push(message),
-            None => self.push(message, leaves),
+            None => self.push(message, policy),
         }
     }
 
-    /// What waits rests on what is being stored from now on.
+    /// Attaches the waiting outputs and events to the write that has just started.
     pub(super) fn cover(&mut self) {
         self.covered.append(&mut self.waiting);
         self.facts.covered.append(&mut self.facts.waiting);
     }
 
-    /// What was being stored is on the disk.
+    /// Releases the outputs and events that waited for the write that has just become durable.
     pub(super) fn release(&mut self) {
         self.now.append(&mut self.covered);
         self.facts.told.append(&mut self.facts.covered);
     }
 
-    fn push(&mut self, output: Output, leaves: Leaves) {
-        match leaves {
+    fn push(&mut self, output: Output, policy: Leaves) {
+        match policy {
             Leaves::AtOnce => self.now.push(output),
             Leaves::WhenStored => self.waiting.push(output),
         }
     }
 
-    /// Whether this bug is planted.
+    /// Returns whether this bug is injected in this run.
     #[must_use]
     pub fn is_planted(&self, bug: &Card) -> bool {
         self.bug.as_deref() == Some(bug.name)
     }
 
-    /// Whether this bug is planted. If so it changes something now, and that is counted.
+    /// Returns whether this bug is injected, and if so counts it as triggered. Call this at the
+    /// point where the bug changes the behaviour.
     pub fn plants(&mut self, bug: &Card) -> bool {
-        let is_planted = self.is_planted(bug);
-        self.triggered += u64::from(is_planted);
-        is_planted
+        let is_injected = self.is_planted(bug);
+        self.triggered += u64::from(is_injected);
+        is_injected
     }
 
-    /// Says something in the story of the run.
+    /// Adds a line to the run's event log.
     pub fn note(&mut self, text: String) {
         self.now.push(Output::Note(text));
     }
 
-    /// The log is decided below this index. An engine need not say so; one that does is held to it, as
-    /// [`Fact::Decided`] has it.
+    /// Reports that all entries below this index are committed.
+    ///
+    /// This is optional. An engine that calls it must follow the rules of [`Fact::Decided`].
     pub fn decided(&mut self, below: u64) {
         if self.is_watched && below > self.decided {
             self.decided = below;
@@ -160,19 +174,24 @@ impl Host {
         }
     }
 
-    /// Does the entry of the log with the index [`Host::applied`], and answers its client if this
-    /// replica proposed it. It is decided; what is no client's command only counts. The
-    /// bytes are the same at every replica: `agreement` compares them.
-    pub fn apply(&mut self, entry: &[u8], leaves: Leaves) {
+    /// Applies the committed entry at index [`Host::applied`], and replies to its client if this
+    /// replica proposed the entry.
+    ///
+    /// Call this for every entry, in order. An entry that is not a client command, such as a no-op,
+    /// only advances the index. All replicas must pass the same bytes for an index, because the
+    /// `agreement` check compares them.
+    pub fn apply(&mut self, entry: &[u8], policy: Leaves) {
         if let Some(outcome) = self.execute(entry)
             && self.asked.remove(&outcome.proposal).is_some()
         {
-            self.answer(&outcome, leaves);
+            self.answer(&outcome, policy);
         }
     }
 
-    /// Does the entry and answers nobody, for an engine that tells whoever proposed it what came of it:
-    /// [`Host::answer`] is for then.
+    /// Applies an entry like [`Host::apply`], but returns the result instead of replying.
+    ///
+    /// Use this with [`Host::answer`] if the engine itself routes results to the proposer. Returns
+    /// `None` if the entry is not a client command, or its client needs no reply.
     pub fn execute(&mut self, entry: &[u8]) -> Option<Outcome> {
         let slot = self.applied;
         self.applied += 1;
@@ -189,10 +208,10 @@ impl Host {
     fn execute_at(&mut self, index: u64, entry: &[u8]) -> Option<Outcome> {
         let proposal = Proposal::read(entry)?;
         let request = (proposal.client, proposal.sequence);
-        let forgetful = self.is_planted(&APPLIES_TWICE);
-        let came = self.machine.apply(&proposal, forgetful);
-        self.triggered += u64::from(forgetful && matches!(came, Came::Again(_)));
-        let result = match came {
+        let skip_dedup = self.is_planted(&APPLIES_TWICE);
+        let applied = self.machine.apply(&proposal, skip_dedup);
+        self.triggered += u64::from(skip_dedup && matches!(applied, Came::Again(_)));
+        let result = match applied {
             Came::Done(result) | Came::Again(result) => {
                 self.done.insert(request, index);
                 result
@@ -213,24 +232,25 @@ impl Host {
         })
     }
 
-    /// Tells a client what came of its command.
-    pub fn answer(&mut self, outcome: &Outcome, leaves: Leaves) {
-        self.push(reply(outcome.client, &outcome.answer), leaves);
+    /// Sends a result of [`Host::execute`] to its client.
+    pub fn answer(&mut self, outcome: &Outcome, policy: Leaves) {
+        self.push(reply(outcome.client, &outcome.answer), policy);
     }
 
-    /// The index of the entry that is to be applied next, from 0 on.
+    /// Returns the index of the next entry to apply. Indexes start at 0.
     #[must_use]
     pub const fn applied(&self) -> u64 {
         self.applied
     }
 
-    /// The state that the log below [`Host::applied`] makes.
+    /// Returns the state machine, which reflects all entries below [`Host::applied`].
     #[must_use]
     pub const fn machine(&self) -> &Machine {
         &self.machine
     }
 
-    /// Goes on from a snapshot: the state that the log below `applied` makes. Nobody goes back by it.
+    /// Replaces the state machine with a snapshot of all entries below `applied`. The engine must
+    /// not use this to move the applied index backwards.
     pub fn restore(&mut self, applied: u64, machine: Machine) {
         (self.applied, self.machine) = (applied, machine);
         if self.is_watched {
@@ -239,15 +259,17 @@ impl Host {
         }
     }
 
-    /// Answers a read once the log below this index is applied. It leaves as what was applied does: an
-    /// answer tells of that.
-    pub fn may_read(&mut self, read: u64, below: u64, leaves: Leaves) {
+    /// Confirms a read from [`ReplicatedLog::on_read`](crate::ReplicatedLog::on_read). The kit
+    /// answers it once all entries below the read index `below` are applied.
+    ///
+    /// The reply reveals applied state, so pass the same `policy` as to [`Host::apply`].
+    pub fn may_read(&mut self, read: u64, below: u64, policy: Leaves) {
         if let Some(read) = self.reads.get_mut(&read) {
-            read.below = Some((below, leaves));
+            read.below = Some((below, policy));
         }
     }
 
-    /// Answers the reads that have seen enough.
+    /// Answers the confirmed reads whose read index has been applied.
     pub(super) fn read(&mut self) {
         if self.reads.is_empty() {
             return;
@@ -255,7 +277,7 @@ impl Host {
         let applied = self.applied;
         let mut reads = std::mem::take(&mut self.reads);
         reads.retain(|_, read| {
-            let Some((_, leaves)) = read.below.filter(|(below, _)| *below <= applied) else {
+            let Some((_, policy)) = read.below.filter(|(below, _)| *below <= applied) else {
                 return true;
             };
             let answer = Answer::Done {
@@ -264,20 +286,20 @@ impl Host {
                 place: applied.checked_sub(1).map(|last| (last, u16::MAX)),
                 result: Return::Value(self.machine.get(&read.key).cloned()),
             };
-            self.push(reply(read.client, &answer), leaves);
+            self.push(reply(read.client, &answer), policy);
             false
         });
         self.reads = reads;
     }
 }
 
-/// A kind by its place, and a ballot as (round, node).
+/// A decoded label: the index of the kind, and the ballot as (round, node).
 type Head = (usize, Option<(u64, u8)>);
 
-/// A message with its label in front.
+/// Returns the message with its encoded label in front.
 fn labelled(kinds: &[&str], label: Label, bytes: &[u8]) -> Vec<u8> {
     let kind = kinds.iter().position(|kind| *kind == label.kind);
-    let kind = kind.expect("a message is of one of the engine's kinds");
+    let kind = kind.expect("the label's kind is listed in `ReplicatedLog::KINDS`");
     let (round, node) = label
         .ballot
         .map_or((0, 0), |(round, node)| (round, u64::from(node.0) + 1));
@@ -288,7 +310,7 @@ fn labelled(kinds: &[&str], label: Label, bytes: &[u8]) -> Vec<u8> {
     labelled
 }
 
-/// The label of a message, and the message.
+/// Splits a message into its label and its payload.
 pub(super) fn label_of(bytes: &[u8]) -> Option<(Head, &[u8])> {
     let Packed {
         words: [kind, round, node],
@@ -308,7 +330,7 @@ mod tests {
     use synod_linearizability::history::operation::{Action, Call};
 
     #[test]
-    fn a_label_is_read_as_it_was_written() {
+    fn a_label_round_trips() {
         for (ballot, read) in [(None, None), (Some((7, Node(0))), Some((7, 0)))] {
             let kind = "prepare";
             let bytes = labelled(&["accept", kind], Label { kind, ballot }, b"rest");
@@ -318,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn on_links_that_keep_an_order_nothing_overtakes_what_waits_for_the_disk() {
+    fn on_ordered_links_no_message_overtakes_one_that_waits_for_the_disk() {
         for (in_order, expected) in [
             (false, [[0, 0, 1], [1, 0, 1], [2, 0, 1], [3, 1, 0]]),
             (true, [[0, 0, 1], [1, 0, 1], [1, 0, 2], [1, 3, 0]]),
@@ -329,9 +351,9 @@ mod tests {
                 in_order,
                 ..Host::default()
             };
-            let send = |host: &mut Host, to, leaves| {
+            let send = |host: &mut Host, to, policy| {
                 let (kind, ballot) = (kinds[0], None);
-                host.send(Node(to), Label { kind, ballot }, b"", leaves);
+                host.send(Node(to), Label { kind, ballot }, b"", policy);
                 [&host.now, &host.covered, &host.waiting].map(Vec::len)
             };
             let first = send(&mut host, 1, Leaves::WhenStored);
@@ -344,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn who_proposed_a_request_does_not_answer_for_another_who_did() {
+    fn a_replica_replies_only_to_its_own_proposal_of_a_request() {
         let command = |number| {
             let (key, action) = (b"k"[..].into(), Action::Append(b"x"[..].into()));
             let proposal = Proposal {

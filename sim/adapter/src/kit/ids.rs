@@ -1,29 +1,31 @@
-//! What an engine calls the replicas, when it does not count them from 0.
+//! Maps the simulator's replica numbers, which start at 0, to an engine's node ids.
 
 use crate::ids::Node;
 use crate::process::Setup;
 
-/// Ids that lie so far apart, from the first on: with 10, they are 10, 20, 30. An engine that takes an id
-/// for an index is found out by any number but 1.
+/// Evenly spaced node ids. With a spacing of 10, the replicas have the ids 10, 20, 30 and so on.
+///
+/// A spacing other than 1 exposes engine code that confuses an id with an index.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Ids {
-    /// At least 1.
+    /// The spacing, which is also the first id. At least 1.
     pub apart: u64,
 }
 
 impl Ids {
-    /// The id of a replica.
+    /// Returns the id of a replica.
     #[must_use]
     pub fn of(self, node: Node) -> u64 {
         self.apart * (u64::from(node.0) + 1)
     }
 
-    /// All of a cluster.
+    /// Returns the ids of all replicas in the cluster.
     pub fn all(self, setup: &Setup) -> impl Iterator<Item = u64> + use<> {
         (0..setup.replicas).map(move |node| self.of(Node(node)))
     }
 
-    /// Whose id this is, in a cluster that is large enough; none when it is nobody's in any.
+    /// Returns the replica with this id, or `None` if [`Ids::of`] never returns the id. The replica
+    /// is not checked against the cluster size.
     #[must_use]
     pub fn node(self, id: u64) -> Option<Node> {
         let node = u8::try_from((id / self.apart).checked_sub(1)?).ok()?;
@@ -36,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_one_replicas_or_nobodys() {
+    fn ids_round_trip_and_other_numbers_map_to_no_replica() {
         let ids = Ids { apart: 3 };
         for node in [Node(0), Node(1), Node(255)] {
             assert_eq!(ids.node(ids.of(node)), Some(node));

@@ -1,6 +1,4 @@
-//! Makes a synchronous engine fit the port: what it asks for is done in order, and each disk operation
-//! is over before what comes after it leaves. So a message that is pushed after a sync is sent when
-//! that sync has succeeded.
+//! An output queue that lets an engine written in a synchronous style use the asynchronous disk.
 
 use std::collections::VecDeque;
 
@@ -8,7 +6,9 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, OpId};
 
 use crate::process::Output;
 
-/// The outputs that wait.
+/// Emits outputs in order, and waits for each disk operation to complete before the next output.
+///
+/// A message that is queued after an fsync is therefore sent only once that fsync has succeeded.
 #[derive(Clone, Debug, Default)]
 pub struct InOrder {
     queue: VecDeque<Output>,
@@ -17,21 +17,23 @@ pub struct InOrder {
 }
 
 impl InOrder {
-    /// Wants this done after all else.
+    /// Queues an output.
     pub fn push(&mut self, output: Output) {
         self.queue.push_back(output);
     }
 
-    /// Wants the disk to do this after all else.
+    /// Queues a disk operation and assigns its id.
     pub fn disk(&mut self, what: DiskOp) {
         self.operations += 1;
         let op = OpId(self.operations);
         self.push(Output::Disk { op, what });
     }
 
-    /// The disk operation that all else waits for is over. When it failed the process halts, which is
-    /// the one thing that is always right: a sync that failed once may succeed the next time with
-    /// nothing on the media ("fsyncgate", PostgreSQL 2018). The host starts the process again.
+    /// Handles the completion of the disk operation in flight, and returns its result on success.
+    ///
+    /// On an error, it replaces all queued outputs with a halt, after which the simulator restarts
+    /// the process. Retrying is unsafe: after a failed fsync, the next may succeed although the
+    /// data never reached the disk (PostgreSQL's "fsyncgate", 2018).
     pub fn ended(&mut self, result: Result<DiskOk, DiskError>) -> Option<DiskOk> {
         self.busy = false;
         match result {
@@ -46,13 +48,14 @@ impl InOrder {
         }
     }
 
-    /// How many outputs wait.
+    /// Returns the number of queued outputs.
     #[must_use]
     pub fn waiting(&self) -> usize {
         self.queue.len()
     }
 
-    /// Lets out what may leave: to be called at the end of each step.
+    /// Emits queued outputs up to and including the next disk operation. Call this at the end of
+    /// every step.
     pub fn pump(&mut self, out: &mut Vec<Output>) {
         while !self.busy {
             let Some(output) = self.queue.pop_front() else {
@@ -71,8 +74,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_follows_a_sync_waits_for_it_and_never_leaves_when_it_fails() {
-        let sync = || DiskOp::Sync(FileName::new("data").expect("a short name"));
+    fn outputs_wait_for_an_earlier_fsync_and_are_dropped_if_it_fails() {
+        let sync = || DiskOp::Sync(FileName::new("data").expect("the name is valid"));
         let (mut order, mut out) = (InOrder::default(), Vec::new());
         order.push(Output::Ready);
         order.disk(sync());

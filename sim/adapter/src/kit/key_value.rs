@@ -1,5 +1,7 @@
-//! The key-value store that clients of a run talk to. Its state depends on the order of what it does:
-//! an append that is lost, doubled or moved shows in every later read.
+//! The key-value store that simulated clients operate on.
+//!
+//! Appends make its state depend on the order of operations: a lost, duplicated or reordered append
+//! is visible in every later read of the key.
 
 use std::collections::BTreeMap;
 
@@ -8,11 +10,11 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::kit::frame::{Packed, pack, unpack};
 
-/// The store.
+/// An in-memory key-value store with an incrementally maintained digest.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct KeyValue {
     values: BTreeMap<Text, Text>,
-    /// The sum of what [`digest`] gives for each value.
+    /// The wrapping sum of the digests of all key-value pairs.
     digest: u64,
 }
 
@@ -21,13 +23,14 @@ fn digest(key: &[u8], value: &[u8]) -> u64 {
 }
 
 impl KeyValue {
-    /// The value of a key.
+    /// Returns the value of a key.
     #[must_use]
     pub fn get(&self, key: &[u8]) -> Option<&Text> {
         self.values.get(key)
     }
 
-    /// Equal for equal values of the same keys, and else hardly ever; 0 when there are none.
+    /// Returns a hash of the content, independent of the order of insertion. It is 0 for an empty
+    /// store.
     #[must_use]
     pub const fn digest(&self) -> u64 {
         self.digest
@@ -43,7 +46,7 @@ impl KeyValue {
         self.digest = self.digest.wrapping_add(new).wrapping_sub(old);
     }
 
-    /// Does it.
+    /// Executes an operation and returns its result.
     pub fn apply(&mut self, call: &Call) -> Return {
         let value = self.values.get(&call.key).cloned();
         let new = match (&call.action, &value) {
@@ -61,7 +64,7 @@ impl KeyValue {
         Return::Done
     }
 
-    /// Appends the whole state, for a snapshot.
+    /// Appends the encoded store to `into`, for a snapshot.
     pub fn write(&self, into: &mut Vec<u8>) {
         pack(&[self.values.len() as u64], &[], into);
         for (key, value) in &self.values {
@@ -69,7 +72,8 @@ impl KeyValue {
         }
     }
 
-    /// Reads what [`KeyValue::write`] wrote, and gives the bytes behind it; none when it is not that.
+    /// Decodes the output of [`KeyValue::write`]. Returns the store and the remaining bytes, or
+    /// `None` if the input is malformed.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<(Self, &[u8])> {
         let Packed {
@@ -103,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn it_does_what_clients_expect_and_comes_back_from_its_bytes() {
+    fn operations_return_the_specified_results_and_the_store_round_trips() {
         let text = |text: &str| Text::from(text.as_bytes());
         let cas = |expected: Option<&str>, new: &str| Action::Cas {
             expected: expected.map(text),

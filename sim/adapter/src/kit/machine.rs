@@ -1,8 +1,9 @@
-//! The replicated state around an engine that only orders commands: a key-value store, and what was
-//! answered to whom.
+//! The state machine behind a [`ReplicatedLog`](crate::ReplicatedLog): a key-value store and a
+//! reply cache.
 //!
-//! A client's retry is another proposal of the same request, which the state answers from memory.
-//! One proposal that the log holds twice is the engine's doing: it is done twice, for all to see.
+//! A client's retry becomes a new proposal of the same request, and is answered from the cache. If
+//! the log holds the same proposal twice, the engine has duplicated it. The state machine then
+//! executes it twice on purpose, so that the checkers see the engine's bug.
 
 use std::collections::BTreeSet;
 
@@ -14,22 +15,24 @@ use crate::kit::dialect::{read_call, write_call};
 use crate::kit::frame::{Packed, pack, unpack};
 use crate::kit::key_value::KeyValue;
 
-/// A client's request as a command of the log.
+/// A client request as a log entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Proposal {
-    /// No other proposal has this number.
+    /// The unique id of this proposal. A retry of the request gets a new id.
     pub number: u64,
     /// The client.
     pub client: Client,
-    /// The request's number; a retry has the same.
+    /// The request's sequence number, which stays the same in a retry.
     pub sequence: u64,
-    /// The client has all answers below.
+    /// The sequence number below which the client needs no more replies.
     pub answered_below: u64,
-    /// What is to be done.
+    /// The operation.
     pub call: Call,
 }
 
-/// The state of a replica. It remembers every proposal: a run is short.
+/// The replicated state of one replica.
+///
+/// It keeps the id of every applied proposal, which is affordable because runs are short.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Machine {
     store: KeyValue,
@@ -37,21 +40,21 @@ pub struct Machine {
     seen: BTreeSet<u64>,
 }
 
-/// What came of a command.
+/// The result of applying a proposal.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Came {
-    /// It was done now.
+    /// The request was executed for the first time.
     Done(Return),
-    /// It was done now, and not for the first time.
+    /// The request was executed again, because of a duplicate log entry or an injected bug.
     Again(Return),
-    /// Another proposal of the request was done before.
+    /// An earlier proposal executed the request. This is the cached result.
     Before(Return),
-    /// Its client has its answer.
+    /// The proposal is a late retry whose client needs no reply. It was not executed.
     Past,
 }
 
 impl Proposal {
-    /// The command's bytes.
+    /// Encodes the proposal as a log entry.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
@@ -62,8 +65,7 @@ impl Proposal {
         bytes
     }
 
-    /// Reads a command; none when the bytes are none, as those of entries that an engine makes for
-    /// itself.
+    /// Decodes a log entry. Returns `None` if it is not a proposal, such as an engine's no-op.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let Packed {
@@ -82,23 +84,26 @@ impl Proposal {
 }
 
 impl Machine {
-    /// Does a command of the log. `forgetful`, a bug to plant: even if another proposal did it before.
-    pub fn apply(&mut self, proposal: &Proposal, forgetful: bool) -> Came {
+    /// Applies a proposal. `skip_dedup` injects the `applies-twice` bug: a request is executed even
+    /// if an earlier proposal has executed it.
+    pub fn apply(&mut self, proposal: &Proposal, skip_dedup: bool) -> Came {
         let Proposal {
             sequence, client, ..
         } = *proposal;
-        let who = u64::from(client.0);
-        let before = self.answered.before(who, sequence, proposal.answered_below);
-        let is_new = before == Before::New;
-        if self.seen.insert(proposal.number) && !forgetful {
-            match before {
+        let client = u64::from(client.0);
+        let status = self
+            .answered
+            .before(client, sequence, proposal.answered_below);
+        let is_new = status == Before::New;
+        if self.seen.insert(proposal.number) && !skip_dedup {
+            match status {
                 Before::Past => return Came::Past,
                 Before::Done(result) => return Came::Before(result),
                 Before::New => {}
             }
         }
         let result = self.store.apply(&proposal.call);
-        self.answered.done(who, sequence, result.clone());
+        self.answered.done(client, sequence, result.clone());
         if is_new {
             Came::Done(result)
         } else {
@@ -106,19 +111,19 @@ impl Machine {
         }
     }
 
-    /// The value of a key.
+    /// Returns the value of a key.
     #[must_use]
     pub fn get(&self, key: &[u8]) -> Option<&Text> {
         self.store.get(key)
     }
 
-    /// A digest of all values.
+    /// Returns a hash of the key-value store, without the reply cache.
     #[must_use]
     pub const fn digest(&self) -> u64 {
         self.store.digest()
     }
 
-    /// All of it, for a snapshot.
+    /// Encodes the whole state, for a snapshot.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
@@ -129,7 +134,7 @@ impl Machine {
         bytes
     }
 
-    /// Reads what [`Machine::bytes`] wrote; none when it is not that.
+    /// Decodes the output of [`Machine::bytes`], or returns `None` if the input is malformed.
     #[must_use]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let (store, rest) = KeyValue::read(bytes)?;

@@ -1,19 +1,22 @@
-//! The log of an engine that wants its storage at hand: in memory, with a snapshot, and with what of
-//! it the disk does not have yet. A [`Cell`](crate::kit::cell::Cell) takes that, and gives
-//! it back at the next boot.
+//! An in-memory log for engines that need synchronous access to their storage.
+//!
+//! The log tracks its unsaved changes. Use [`MemoryLog::take`] in
+//! [`ReplicatedLog::store`](crate::ReplicatedLog::store), and [`MemoryLog::read`] in
+//! [`ReplicatedLog::start`](crate::ReplicatedLog::start).
 
 use crate::kit::frame::{Packed, pack, unpack};
 
-/// The log: entries without gaps, from some index on.
+/// A contiguous range of log entries, and the latest snapshot.
 #[derive(Clone, Debug)]
 pub struct MemoryLog<E> {
     first: u64,
     entries: Vec<E>,
     snapshot: Vec<u8>,
-    /// What the disk does not have: anything, the snapshot, the log from this index on.
-    is_new: bool,
-    is_new_snapshot: bool,
-    new: u64,
+    /// Whether anything has changed since the last `take`.
+    dirty: bool,
+    snapshot_dirty: bool,
+    /// The index of the first entry that has changed since the last `take`.
+    dirty_from: u64,
 }
 
 impl<E> Default for MemoryLog<E> {
@@ -22,121 +25,135 @@ impl<E> Default for MemoryLog<E> {
             first: 0,
             entries: Vec::new(),
             snapshot: Vec::new(),
-            is_new: false,
-            is_new_snapshot: false,
-            new: 0,
+            dirty: false,
+            snapshot_dirty: false,
+            dirty_from: 0,
         }
     }
 }
 
 impl<E> MemoryLog<E> {
-    /// The index of its first entry.
+    /// Returns the index of the first entry.
     #[must_use]
     pub const fn first(&self) -> u64 {
         self.first
     }
 
-    /// The index behind its last entry.
+    /// Returns the index after the last entry.
     #[must_use]
     pub const fn end(&self) -> u64 {
         self.first + self.entries.len() as u64
     }
 
-    /// The entries of these indexes; none when it does not have all of them.
+    /// Returns the entries in `from..to`, or `None` if any of them is missing.
     #[must_use]
     pub fn get(&self, from: u64, to: u64) -> Option<&[E]> {
-        let place = |index: u64| usize::try_from(index.checked_sub(self.first)?).ok();
-        self.entries.get(place(from)?..place(to)?)
+        let offset = |index: u64| usize::try_from(index.checked_sub(self.first)?).ok();
+        self.entries.get(offset(from)?..offset(to)?)
     }
 
-    /// Puts these entries in the place of all from this index on.
+    /// Truncates the log at index `from`, and appends `entries`.
     ///
     /// # Panics
-    /// When that is before its [`first`](Self::first) or behind its [`end`](Self::end): the log would
-    /// have a hole.
+    /// Panics if `from` is below [`first`](Self::first) or above [`end`](Self::end), which would
+    /// leave a gap.
     #[track_caller]
     pub fn put(&mut self, from: u64, entries: impl IntoIterator<Item = E>) {
         let (first, end) = (self.first, self.end());
         assert!(
             (first..=end).contains(&from),
-            "entries from {from} on do not fit to a log of {first}..{end}"
+            "writing entries at index {from} would leave a gap: the log holds {first}..{end}"
         );
         self.entries.truncate(place(from - first));
         self.entries.extend(entries);
-        self.new = self.new.min(from);
-        self.is_new = true;
+        self.dirty_from = self.dirty_from.min(from);
+        self.dirty = true;
     }
 
-    /// Forgets all entries below this index, which it begins at from now on.
+    /// Compacts the log so that it starts at `index`. An index beyond the end leaves it empty.
     pub fn drop_below(&mut self, index: u64) {
         if index > self.first {
-            let gone = place(index - self.first).min(self.entries.len());
-            self.entries.drain(..gone);
-            (self.first, self.is_new) = (index, true);
+            let dropped = place(index - self.first).min(self.entries.len());
+            self.entries.drain(..dropped);
+            (self.first, self.dirty) = (index, true);
         }
     }
 
-    /// The latest snapshot; empty before the first.
+    /// Returns the latest snapshot, or an empty slice if there is none.
     #[must_use]
     pub fn snapshot(&self) -> &[u8] {
         &self.snapshot
     }
 
-    /// Keeps another snapshot.
+    /// Replaces the snapshot.
     pub fn set_snapshot(&mut self, bytes: Vec<u8>) {
         self.snapshot = bytes;
-        (self.is_new, self.is_new_snapshot) = (true, true);
+        (self.dirty, self.snapshot_dirty) = (true, true);
     }
 
-    /// Something that is stored with the log is new: its facts.
+    /// Marks the log as changed. Call this when the metadata for [`take`](Self::take) changes.
     pub const fn touch(&mut self) {
-        self.is_new = true;
+        self.dirty = true;
     }
 
-    /// Whether anything is new since the last [`take`](Self::take).
+    /// Returns whether anything has changed since the last [`take`](Self::take).
     #[must_use]
     pub const fn is_new(&self) -> bool {
-        self.is_new
+        self.dirty
     }
 
-    /// What is new since the last time, or everything when `whole`, with the `facts` that the engine stores
-    /// beside its log; none when nothing is new. `write` gives the bytes of an entry.
+    /// Encodes the changes since the last call, or the entire log if `whole` is true. Returns
+    /// `None` if nothing has changed.
+    ///
+    /// `metadata` returns the state that the engine stores with its log, such as Raft's term and
+    /// vote. `write` encodes an entry.
     pub fn take(
         &mut self,
         whole: bool,
-        facts: impl FnOnce() -> Vec<u8>,
+        metadata: impl FnOnce() -> Vec<u8>,
         write: impl Fn(&E) -> Vec<u8>,
     ) -> Option<Vec<u8>> {
-        if !std::mem::take(&mut self.is_new) {
+        if !std::mem::take(&mut self.dirty) {
             return None;
         }
         let from = if whole {
             self.first
         } else {
-            self.new.max(self.first)
+            self.dirty_from.max(self.first)
         };
         let entries = &self.entries[place(from - self.first)..];
-        let is_with = std::mem::take(&mut self.is_new_snapshot) || whole;
-        let snapshot = if is_with { &self.snapshot[..] } else { b"" };
-        let words = [self.first, from, entries.len() as u64, u64::from(is_with)];
+        let has_snapshot = std::mem::take(&mut self.snapshot_dirty) || whole;
+        let snapshot = if has_snapshot {
+            &self.snapshot[..]
+        } else {
+            b""
+        };
+        let words = [
+            self.first,
+            from,
+            entries.len() as u64,
+            u64::from(has_snapshot),
+        ];
         let entries: Vec<_> = entries.iter().map(write).collect();
-        let facts = facts();
-        let mut texts = vec![&facts[..], snapshot];
+        let metadata = metadata();
+        let mut texts = vec![&metadata[..], snapshot];
         texts.extend(entries.iter().map(Vec::as_slice));
         let mut bytes = Vec::new();
         pack(&words, &texts, &mut bytes);
-        self.new = self.end();
+        self.dirty_from = self.end();
         Some(bytes)
     }
 
-    /// The log from all that [`take`](Self::take) gave, one behind the other, and the last facts. None
-    /// when it is not that. `read` makes an entry of its bytes.
+    /// Rebuilds a log from the concatenated outputs of [`take`](Self::take). `read` decodes an
+    /// entry.
+    ///
+    /// Returns the log and the latest metadata, or `None` if the input is malformed or has a gap.
     pub fn read(mut bytes: &[u8], read: impl Fn(&[u8]) -> E) -> Option<(Self, Vec<u8>)> {
         let (mut log, mut last) = (Self::default(), Vec::new());
         while !bytes.is_empty() {
             let Packed {
-                words: [first, from, count, is_with],
-                texts: [facts, snapshot],
+                words: [first, from, count, has_snapshot],
+                texts: [metadata, snapshot],
                 mut rest,
             } = unpack::<4, 2>(bytes)?;
             let mut entries = Vec::new();
@@ -150,19 +167,19 @@ impl<E> MemoryLog<E> {
                 return None;
             }
             log.put(from, entries);
-            if is_with == 1 {
+            if has_snapshot == 1 {
                 log.snapshot = snapshot.to_vec();
             }
-            (last, bytes) = (facts.to_vec(), rest);
+            (last, bytes) = (metadata.to_vec(), rest);
         }
-        (log.new, log.is_new) = (log.end(), false);
+        (log.dirty_from, log.dirty) = (log.end(), false);
         Some((log, last))
     }
 }
 
-/// An index in memory.
+/// Converts a distance between log indexes to a vector offset.
 fn place(index: u64) -> usize {
-    usize::try_from(index).expect("it fits into memory")
+    usize::try_from(index).expect("the offset fits in a usize")
 }
 
 #[cfg(test)]
@@ -189,12 +206,12 @@ mod tests {
     }
 
     #[test]
-    fn a_part_that_is_missing_is_no_log() {
+    fn a_log_with_a_missing_part_is_rejected() {
         let mut log = MemoryLog::default();
         let mut take = |from, entries: [u8; 2]| {
             log.put(from, entries);
             log.take(false, Vec::new, |entry| vec![*entry])
-                .expect("it is new")
+                .expect("the log has changed")
         };
         let [first, _, last] = [take(0, [1, 2]), take(2, [3, 4]), take(4, [5, 6])];
         let read = |bytes: &[u8]| MemoryLog::read(bytes, |bytes| bytes[0]);
@@ -203,10 +220,8 @@ mod tests {
     }
 
     proptest! {
-        /// Whatever is done to it, what was taken so far makes the log that there was at the last
-        /// time.
         #[test]
-        fn what_is_taken_makes_the_log_again(steps in proptest::collection::vec(step(), 0..40)) {
+        fn the_stored_changes_rebuild_the_log(steps in proptest::collection::vec(step(), 0..40)) {
             let (mut log, mut disk, mut value) = (MemoryLog::default(), Vec::new(), 0_u8);
             for step in steps.into_iter().chain([Step::Take(false)]) {
                 match step {
@@ -218,8 +233,8 @@ mod tests {
                     Step::Drop(index) => log.drop_below(index),
                     Step::Snapshot(byte) => log.set_snapshot(vec![byte]),
                     Step::Take(whole) => {
-                        let facts = [value];
-                        let Some(bytes) = log.take(whole, || facts.to_vec(), |entry| vec![*entry]) else {
+                        let metadata = [value];
+                        let Some(bytes) = log.take(whole, || metadata.to_vec(), |entry| vec![*entry]) else {
                             prop_assert!(!log.is_new());
                             continue;
                         };
@@ -227,11 +242,11 @@ mod tests {
                             disk.clear();
                         }
                         disk.extend(bytes);
-                        let (read, last) = MemoryLog::read(&disk, |bytes| bytes[0]).expect("its own bytes");
+                        let (read, last) = MemoryLog::read(&disk, |bytes| bytes[0]).expect("written by `take`");
                         prop_assert_eq!((read.first(), read.end()), (log.first(), log.end()));
                         prop_assert_eq!(read.get(read.first(), read.end()), log.get(log.first(), log.end()));
                         prop_assert_eq!(read.snapshot(), log.snapshot());
-                        prop_assert_eq!(&last[..], &facts[..]);
+                        prop_assert_eq!(&last[..], &metadata[..]);
                         prop_assert!(!read.is_new());
                     }
                 }

@@ -1,20 +1,29 @@
-//! What every adapter of an engine needs and no engine is about. Take what is of use: all of it for a
-//! crate that only puts commands into an order, some of it for an engine that has clients of its own.
+//! Reusable parts for adapters.
 //!
-//! - [`service`]: a whole replica around such a crate, of which the adapter writes the engine's side, and
-//!   [`served`], the subject; [`host`] is what the engine hands things to, and [`bugs`] what can be
-//!   planted there;
-//! - [`voters`]: an operator who changes its configuration;
-//! - [`machine`]: its replicated state: the store, and what was answered;
-//! - [`memory_log`]: the log that such a crate reads, and what of it the disk does not have yet;
-//! - [`dialect`]: what clients say and hear, where the engine has no client protocol of its own, and
-//!   the bytes of a command for a replicated log;
-//! - [`key_value`]: the state machine that the commands mean;
-//! - [`answered`]: what was answered to whom, so that a retried command is done once;
-//! - [`ids`]: what an engine calls the replicas;
-//! - [`in_order`]: a synchronous engine on an asynchronous disk;
-//! - [`cell`]: durable bytes: saved as a whole, or added to;
-//! - [`frame`]: packed words and strings, with a checksum.
+//! An engine that only orders commands implements [`ReplicatedLog`](service::ReplicatedLog), and
+//! the kit builds a complete replica around it:
+//!
+//! | Module | Provides |
+//! |---|---|
+//! | [`service`] | the trait, and the replica that drives it |
+//! | [`served`] | the [`Subject`](crate::Subject) for such an engine |
+//! | [`host`] | the handle through which the engine sends messages and applies entries |
+//! | [`machine`] | the replicated state machine |
+//! | [`memory_log`] | an in-memory log that tracks its unsaved changes |
+//! | [`voters`] | a simulated operator that requests membership changes |
+//! | [`bugs`] | application bugs that can be injected around any such engine |
+//! | [`ids`] | a mapping between replica numbers and the engine's node ids |
+//!
+//! An engine that implements [`Process`](crate::Process) itself can use these parts separately:
+//!
+//! | Module | Provides |
+//! |---|---|
+//! | [`dialect`] | a client protocol, and an encoding of commands and results |
+//! | [`key_value`] | the key-value store that clients operate on |
+//! | [`answered`] | a reply cache that deduplicates retried requests |
+//! | [`in_order`] | an output queue that lets synchronous code use the asynchronous disk |
+//! | [`cell`] | a crash-safe byte string that can be replaced or appended to |
+//! | [`frame`] | a minimal binary encoding with a checksum |
 
 pub mod answered;
 pub mod bugs;

@@ -1,5 +1,4 @@
-//! The subject whose replicas are services: an adapter of an engine that only orders commands is a
-//! [`ReplicatedLog`], and in `main` one line, `synod_sim::main!(&Served::<MyLog>::SUBJECT)`.
+//! Turns a [`ReplicatedLog`] into a [`Subject`].
 
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
@@ -18,20 +17,23 @@ use crate::kit::voters;
 use crate::process::{Card, Claim, Description, Dialect, Facts, Process, Reader, Setup, Subject};
 use crate::settings::OwnSetting;
 
-/// The subject of this log.
+/// The [`Subject`] whose replicas are [`Service`]s around the engine `L`.
+///
+/// An adapter's `main` is one line: `synod_sim::main!(&Served::<MyLog>::SUBJECT)`.
 pub struct Served<L>(PhantomData<fn() -> L>);
 
 impl<L> Served<L> {
-    /// To be registered, or tested.
+    /// The value to pass to `synod_sim::main!` or `synod_sim::test!`.
     pub const SUBJECT: Self = Self(PhantomData);
 }
 
 impl<L: ReplicatedLog> Served<L> {
-    /// The sender's own ballot, if the message is of one, and its kind is `prepare` or is not.
-    fn own(from: Node, bytes: &[u8], prepares: bool) -> Option<(u64, u8)> {
+    /// Returns the message's ballot if it is the sender's own. `is_prepare` selects either
+    /// `prepare` messages or all other kinds.
+    fn own(from: Node, bytes: &[u8], is_prepare: bool) -> Option<(u64, u8)> {
         let ((kind, ballot), _) = label_of(bytes)?;
         ballot.filter(|(_, node)| {
-            *node == from.0 && (L::KINDS.get(kind) == Some(&"prepare")) == prepares
+            *node == from.0 && (L::KINDS.get(kind) == Some(&"prepare")) == is_prepare
         })
     }
 }

@@ -1,7 +1,9 @@
-//! A replicated key-value store around an engine that puts commands into one order and knows no
-//! clients, as most crates of consensus are. What is left for an adapter is the engine itself:
-//! a [`ReplicatedLog`]. Requests and answers, retries, reads, the disk, and what has to wait for it
-//! are here, and [`Served`](crate::kit::served::Served) is the subject.
+//! Builds a replicated key-value store around an engine that only orders commands, as most
+//! consensus crates do.
+//!
+//! The adapter implements [`ReplicatedLog`]. [`Service`] handles client requests, retries, reads
+//! and the disk, and holds outputs back until they are safe to send.
+//! [`Served`](crate::kit::served::Served) is the resulting [`Subject`](crate::Subject).
 
 use std::ops::RangeInclusive;
 
@@ -23,145 +25,177 @@ use crate::kit::voters;
 use crate::process::{Answer, Card, Input, Now, Output, Process, Refusal, Setup};
 use crate::settings::OwnSetting;
 
-/// The engine's side. After each call [`settle`](Self::settle) follows, and
-/// [`store`](Self::store) when the disk is free.
+/// A consensus engine that orders opaque commands. A [`Service`] drives one instance per boot.
+///
+/// The service calls [`start`](Self::start) once it has read the disk. When the replica is ready,
+/// each step has three parts:
+///
+/// 1. The service passes the input to the engine: [`tick`](Self::tick),
+///    [`on_message`](Self::on_message), [`propose`](Self::propose) or another `on_` method.
+/// 2. It calls [`settle`](Self::settle), where the engine sends messages and applies entries.
+/// 3. If no write is in progress, it calls [`store`](Self::store) and writes the result. A later
+///    step calls [`on_stored`](Self::on_stored) when the write is durable.
+///
+/// The [crate documentation](crate) has an example.
 pub trait ReplicatedLog: Sized + 'static {
-    /// Its name on the command line.
+    /// The engine's name for `--subject`.
     const NAME: &'static str;
 
-    /// What its messages are called. Those that do what the library has a name for want to have that
-    /// name, so that its faults hit them: `accept`, `accepted`, `prepare`, `promise`, `canvass`,
-    /// `heartbeat`, `heartbeat-reply`, `catch-up`, `catch-up-reply`, `resign`.
+    /// The names of the engine's kinds of message, for [`Label`](crate::Label).
+    ///
+    /// The built-in scenarios target the following names, so use them where the meaning matches:
+    /// `accept`, `accepted`, `prepare`, `promise`, `canvass` (pre-vote), `heartbeat`,
+    /// `heartbeat-reply`, `catch-up`, `catch-up-reply` and `resign`.
     const KINDS: &'static [&'static str];
 
-    /// What it relies on of the links between its replicas.
+    /// The engine's assumptions about the links between replicas.
     const LINKS: Links = Links::Datagrams;
 
-    /// What it relies on of the clocks that its ticks are counted by. Where their drift is bounded no
-    /// tick is lost: after a pause all that are due come before anything else. Otherwise one does.
+    /// The engine's assumptions about the clocks that drive its ticks.
+    ///
+    /// With bounded drift, no tick is lost: after a pause, all overdue ticks come before any other
+    /// input. Otherwise, a single tick replaces the overdue ones.
     const CLOCKS: Clocks = Clocks::ANY;
 
-    /// The clusters that it runs in, by the number of replicas.
+    /// The supported cluster sizes.
     const REPLICAS: RangeInclusive<u8> = 1..=REPLICAS_MAX;
 
-    /// The settings that it alone has.
+    /// The engine-specific options.
     const SETTINGS: &'static [OwnSetting] = &[];
 
-    /// The bugs that can be planted in it, beside those of every service.
+    /// The engine's injectable bugs, in addition to the kit's [`BUGS`](crate::kit::bugs::BUGS).
     const BUGS: &'static [Card] = &[];
 
-    /// Whether it tries to lead [when it is asked](Self::on_campaign).
+    /// Whether the engine implements [`on_campaign`](Self::on_campaign).
     const CAMPAIGNS_WHEN_ASKED: bool = false;
 
-    /// As [`Subject::patience`](crate::process::Subject::patience).
+    /// The multiplier for the liveness timeouts. See
+    /// [`Subject::patience`](crate::Subject::patience).
     const PATIENCE: u32 = 1;
 
-    /// As [`Subject::has_leader`](crate::process::Subject::has_leader).
+    /// Whether the protocol has a leader. See [`Subject::has_leader`](crate::Subject::has_leader).
     const HAS_LEADER: bool = true;
 
-    /// As [`Subject::catches_up_from_peers`](crate::process::Subject::catches_up_from_peers).
+    /// Whether a replica can catch up from peers other than the leader. See
+    /// [`Subject::catches_up_from_peers`](crate::Subject::catches_up_from_peers).
     const CATCHES_UP_FROM_PEERS: bool = false;
 
-    /// As [`Subject::quorums`](crate::process::Subject::quorums), while the voters do not change.
+    /// Returns the minimal quorums for a run without membership changes. See
+    /// [`Subject::quorums`](crate::Subject::quorums).
     fn quorums(setup: &Setup) -> Vec<Vec<Node>> {
         majorities(setup.replicas)
     }
 
-    /// A replica that has not booted yet; others than this service only where a setting makes another
-    /// type of engine.
+    /// Creates the process for one boot. Override this only if an option selects a different engine
+    /// type.
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
         Box::new(Service::<Self>::new(setup, node))
     }
 
-    /// So many ticks pass between two heartbeats of the scenario. Where they are fine, the election
-    /// timeouts of two replicas are seldom equal.
+    /// The number of ticks per heartbeat interval. Finer ticks make it less likely that two
+    /// replicas draw the same election timeout.
     const TICKS: u64 = 6;
 
-    /// What a new replica has stored.
+    /// Returns the stored bytes of a new replica. Called before its first boot.
     fn format(_: &Setup) -> Vec<u8> {
         Vec::new()
     }
 
-    /// Comes back from what was stored: that of [`format`](Self::format) or the last whole, and all
-    /// that was added since, one behind the other.
+    /// Recovers the engine from its stored bytes. Called once per boot.
+    ///
+    /// `stored` is the last complete state, from [`format`](Self::format) or
+    /// [`store`](Self::store), followed by all increments since. The applied index of `host` starts
+    /// at 0, so the engine must restore its snapshot and apply its committed entries again.
     fn start(start: &Start, stored: &[u8], host: &mut Host) -> Self;
 
-    /// A tick has passed. Ticks of different replicas are not in phase.
+    /// Advances the engine's timers by one tick. Replicas tick with different phases.
     fn tick(&mut self, _: &mut Host) {}
 
-    /// A message of a peer, whole.
+    /// Handles a message from a peer. The service has already dropped corrupt messages.
     fn on_message(&mut self, from: Node, bytes: &[u8]);
 
-    /// A session with a peer begins, if the engine's links have such. What waits for the disk since
-    /// the last one leaves in this one.
+    /// Called when a session with a peer opens, with [`Links::Sessions`] only. Messages from the
+    /// previous session that still wait for the disk are sent in the new session.
     fn on_connected(&mut self, _peer: Node) {}
 
-    /// That session has ended, perhaps some time ago.
+    /// Called when the session with a peer has ended, possibly some time ago.
     fn on_disconnected(&mut self, _peer: Node) {}
 
-    /// An operator wants this replica to lead. That counts as a fault that took effect when the step has any output:
-    /// an engine that will try later says so in a [note](Host::note).
+    /// Called when an operator asks this replica to start an election.
+    ///
+    /// The fault counts as having taken effect if the step has any output. An engine that defers
+    /// the election should therefore emit a [note](Host::note).
     fn on_campaign(&mut self, _: &mut Host) {}
 
-    /// An operator wants these replicas to vote, and the others to learn: see [`voters`]. It is dropped where
-    /// that cannot be done now.
+    /// Called when an operator asks for these replicas to be the voters and for the rest to be
+    /// learners. The engine may ignore a request that it cannot serve now. See [`voters`].
     fn on_voters(&mut self, _voters: &[Node]) {}
 
-    /// A command that a client waits for.
+    /// Proposes a client command. Pass it to [`Host::apply`] unchanged once it is committed.
     ///
     /// # Errors
-    /// When it does not go into the log by this attempt, and who may do better.
+    /// Returns a refusal, optionally with a leader hint, if this attempt will not enter the log.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal>;
 
-    /// A client reads, and waits for [`Host::may_read`] with this number, which no read of
-    /// another boot or replica has. `None`: the engine has no reads, and what reads is a command too.
+    /// Starts a linearizable read that bypasses the log, such as Raft's ReadIndex.
+    ///
+    /// The engine completes it by calling [`Host::may_read`] with the same id, which is unique
+    /// across boots and replicas. If this returns `None`, the service proposes the read as a
+    /// command.
     ///
     /// # Errors
-    /// As for a command.
+    /// Returns a refusal, optionally with a leader hint, if the replica cannot serve the read.
     fn on_read(&mut self, _read: u64, _: &mut Host) -> Option<Result<(), Refusal>> {
         None
     }
 
-    /// Hands over all that the engine wants sent and done by now.
+    /// Passes all pending messages, committed entries and confirmed reads to `host`. Called in
+    /// every step, after the input.
     fn settle(&mut self, host: &mut Host);
 
-    /// What is to be stored: everything when `whole`, and otherwise what is new since the last call,
-    /// to be added. None when nothing is new.
+    /// Returns the bytes to make durable, or `None` if nothing has changed.
+    ///
+    /// If `whole` is true, return the complete state, which replaces the stored bytes. Otherwise
+    /// return the changes since the last call, which are appended.
     fn store(&mut self, whole: bool) -> Option<Vec<u8>>;
 
-    /// What the last call of [`store`](Self::store) gave is on the disk.
+    /// Called when the last result of [`store`](Self::store) is durable.
     fn on_stored(&mut self) {}
 
-    /// A copy that goes on independently; none when the engine cannot be copied.
+    /// Returns an independent copy, or `None` if the engine cannot be copied. See
+    /// [`Process::fork`].
     fn fork(&self) -> Option<Self> {
         None
     }
 }
 
-/// What a boot begins with.
+/// The parameters of one boot, for [`ReplicatedLog::start`].
 #[derive(Clone, Debug)]
 pub struct Start {
-    /// The cluster, and the scenario's settings.
+    /// The cluster configuration and the engine settings.
     pub setup: Setup,
-    /// Who boots.
+    /// The replica that is booting.
     pub node: Node,
-    /// Greater than that of every earlier boot which took part, unless the disk was lost.
+    /// A boot counter. It exceeds that of every earlier boot that became ready, unless the disk was
+    /// lost.
     pub boot: u64,
-    /// The only randomness of the boot.
+    /// The random seed for this boot, and the only randomness that the engine may use.
     pub entropy: [u8; 32],
-    /// The scenario's shortest election timeout, at least 1, and the end of the longest, in ticks.
+    /// The election timeout range in ticks, as (minimum, exclusive maximum). The minimum is at
+    /// least 1.
     pub timeouts: (u64, u64),
 }
 
 impl Start {
-    /// An election timeout, in ticks: in one boot the same for the same number.
+    /// Returns a random election timeout in ticks. Within one boot, it depends only on `number`,
+    /// so pass a value that differs between elections, such as the term.
     #[must_use]
     pub fn timeout(&self, number: u64) -> u64 {
         let (shortest, end) = self.timeouts;
         shortest + self.dice(number) % (end - shortest)
     }
 
-    /// A checksum is as good as dice: of two replicas that tied once, the next draws are unlike.
+    /// Hashes the entropy with `number`. Two replicas that tie once are unlikely to tie again.
     fn dice(&self, number: u64) -> u64 {
         let mut drawn = [0; 40];
         drawn[..32].copy_from_slice(&self.entropy);
@@ -169,39 +203,40 @@ impl Start {
         xxh3_64(&drawn)
     }
 
-    /// Whom an operator wants for voters at the tick of this time, if anybody.
+    /// Returns the voters that the operator requests at the tick at time `now`, if any.
     fn voters(&self, now: u64) -> Option<Vec<Node>> {
-        let dice = voters::change(&self.setup).then(|| self.dice(now))?;
-        voters::asked(dice, self.timeouts.1, self.setup.replicas)
+        let random = voters::change(&self.setup).then(|| self.dice(now))?;
+        voters::asked(random, self.timeouts.1, self.setup.replicas)
     }
 }
 
-/// So many reads wait at once; the oldest is forgotten, and its client asks again.
+/// The maximum number of pending reads. Beyond it, the oldest is dropped and its client retries.
 const READS_MAX: usize = 256;
 
-/// A replica: the engine, the state that its log makes, and what waits for the disk.
+/// A replica that combines a [`ReplicatedLog`] with a state machine, client handling and storage.
 pub struct Service<L> {
     start: Start,
     cell: Cell,
-    /// None before the disk was read.
+    /// The engine, or `None` until the disk has been read.
     log: Option<L>,
     is_ready: bool,
-    /// The time between two ticks, and when the next is due, in nanoseconds.
+    /// The tick interval in nanoseconds.
     tick: u64,
     next_tick: u64,
-    /// Of this boot; the low byte is the replica, and the first one is drawn: none comes twice.
+    /// The id of the last proposal. The low byte is the replica, and the rest starts at a random
+    /// value in each boot, so that ids do not repeat.
     last_proposal: u64,
     host: Host,
 }
 
 impl<L: ReplicatedLog> Service<L> {
-    /// The file of a new replica's disk.
+    /// Returns the initial file of a replica's disk.
     #[must_use]
     pub fn format(setup: &Setup) -> (FileName, Vec<u8>) {
         Cell::format(&L::format(setup))
     }
 
-    /// A replica that has not booted yet.
+    /// Creates a replica that has not booted yet.
     #[must_use]
     pub fn new(setup: &Setup, node: Node) -> Self {
         let tick = (setup.knobs.heartbeat.0 / L::TICKS).max(1);
@@ -239,7 +274,7 @@ impl<L: ReplicatedLog> Service<L> {
         self.cell.boot();
     }
 
-    /// The disk was read.
+    /// Starts the engine from the recovered bytes, and schedules the first tick at a random phase.
     fn begin(&mut self, now: u64, stored: &[u8]) {
         let [.., a, b] = self.start.entropy;
         let phase = u64::from(u16::from_le_bytes([a, b]));
@@ -249,7 +284,10 @@ impl<L: ReplicatedLog> Service<L> {
     }
 
     fn on_tick(&mut self, now: u64) {
-        let log = self.log.as_mut().expect("who is ready has read its disk");
+        let log = self
+            .log
+            .as_mut()
+            .expect("a ready replica has started its engine");
         log.tick(&mut self.host);
         if let Some(voters) = self.start.voters(now) {
             log.on_voters(&voters);
@@ -258,7 +296,7 @@ impl<L: ReplicatedLog> Service<L> {
     }
 
     fn on_request(&mut self, client: Client, bytes: &[u8]) {
-        // Damaged bytes are nobody's request.
+        // Drop corrupt requests.
         let Some(Request::Call(session, sequence, answered_below, call)) = request(bytes) else {
             return;
         };
@@ -272,7 +310,7 @@ impl<L: ReplicatedLog> Service<L> {
         &mut self,
         client: Client,
         sequence: u64,
-        below: u64,
+        answered_below: u64,
         call: Call,
     ) -> Result<(), Refusal> {
         let log = self.log.as_mut().filter(|_| self.is_ready);
@@ -287,40 +325,41 @@ impl<L: ReplicatedLog> Service<L> {
                 key: call.key.clone(),
                 below: None,
             };
-            // The engine may answer at once.
+            // Register the read first, because `on_read` may confirm it at once.
             host.reads.insert(number, read);
-            let taken = if host.plants(&READS_ASK_NOBODY) {
+            let accepted = if host.plants(&READS_ASK_NOBODY) {
                 host.may_read(number, 0, Leaves::AtOnce);
                 Some(Ok(()))
             } else {
                 log.on_read(number, host)
             };
-            if taken == Some(Ok(())) {
+            if accepted == Some(Ok(())) {
                 if host.reads.len() > READS_MAX {
                     host.reads.pop_first();
                 }
                 return Ok(());
             }
             host.reads.remove(&number);
-            taken.transpose()?;
+            accepted.transpose()?;
         }
         self.last_proposal += 1 << 8;
         let proposal = Proposal {
             number: self.last_proposal,
             client,
             sequence,
-            answered_below: below,
+            answered_below,
             call,
         };
         log.propose(proposal.bytes())?;
-        // What has its answer from another replica is not asked here any more.
+        // Forget the proposals whose client has got its reply from another replica.
         host.asked
-            .retain(|_, (who, number)| *who != client || *number >= below);
+            .retain(|_, (owner, pending)| *owner != client || *pending >= answered_below);
         host.asked.insert(self.last_proposal, (client, sequence));
         Ok(())
     }
 
-    /// Lets out what may leave, and has the disk store what is new.
+    /// Ends a step: collects the engine's outputs, starts a write if needed, and emits the outputs
+    /// that need not wait for the disk.
     fn settle(&mut self, out: &mut Vec<Output>) {
         let host = &mut self.host;
         if let Some(log) = self.log.as_mut().filter(|_| self.is_ready) {
@@ -335,7 +374,7 @@ impl<L: ReplicatedLog> Service<L> {
                 }
                 host.cover();
             }
-            // Nothing was new, and nothing rests on the disk.
+            // If the disk is still idle, nothing has changed and no output has to wait.
             if self.cell.is_idle() {
                 host.release();
             } else if host.is_planted(&MESSAGES_BEFORE_SYNC) {
@@ -373,7 +412,7 @@ impl<L: ReplicatedLog> Process for Service<L> {
                 Told::Halt(halt) => out.push(halt),
             },
             (Input::Message { from, bytes }, Some(log)) => {
-                // Damaged bytes are nobody's message.
+                // Drop corrupt messages.
                 if let Some((_, bytes)) = unsealed(bytes).and_then(label_of) {
                     log.on_message(from, bytes);
                 }
@@ -423,7 +462,7 @@ mod tests {
     use synod_linearizability::history::operation::Return;
     use synod_port::files::{DiskOk, OpId};
 
-    /// A log of one replica: a command is decided when it comes.
+    /// A log with one replica, which commits each command as soon as it is proposed.
     #[derive(Clone, Default)]
     struct Alone {
         decided: Vec<Vec<u8>>,
@@ -456,7 +495,11 @@ mod tests {
         }
 
         fn on_read(&mut self, read: u64, _: &mut Host) -> Option<Result<(), Refusal>> {
-            assert_eq!(read >> 16, 0x07_0707_0707, "it is of the boot's entropy");
+            assert_eq!(
+                read >> 16,
+                0x07_0707_0707,
+                "read ids derive from the boot's entropy"
+            );
             std::mem::replace(&mut self.has_read, true).then_some(Err(Refusal::Never))
         }
 
@@ -476,6 +519,7 @@ mod tests {
         }
     }
 
+    /// A process and its disk operations in flight.
     struct World(Box<dyn Process>, Vec<OpId>);
 
     impl World {
@@ -499,7 +543,7 @@ mod tests {
             world
         }
 
-        /// All but what the disk is to do.
+        /// Steps the process, and returns its outputs other than disk operations.
         fn step(&mut self, input: Input<'_>) -> Vec<Output> {
             let mut out = Vec::new();
             self.0.step(Now::default(), input, &mut out);
@@ -514,7 +558,7 @@ mod tests {
         }
 
         fn disk(&mut self, result: Result<DiskOk, synod_port::files::DiskError>) -> Vec<Output> {
-            let op = self.1.pop().expect("the disk has something to do");
+            let op = self.1.pop().expect("a disk operation is in flight");
             self.step(Input::Disk { op, result })
         }
 
@@ -560,15 +604,18 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_waits_for_the_disk_and_a_retry_is_answered_from_memory() {
+    fn a_reply_waits_for_the_disk_and_a_retry_is_answered_from_the_cache() {
         let mut world = World::new(None);
         assert_eq!(world.ask(0, append()), []);
-        // It comes while the disk works, and rests on what is stored next.
+        // This request arrives during a write, so its reply waits for the next write.
         assert_eq!(world.ask(1, append()), []);
         assert_eq!(answers(world.until_stored()), [done(0, 0), done(1, 1)]);
         assert_eq!(world.ask(1, append()), []);
         assert_eq!(answers(world.until_stored()), [done(1, 1)]);
-        let mut fork = World(world.0.fork().expect("it can be copied"), Vec::new());
+        let mut fork = World(
+            world.0.fork().expect("the engine supports forking"),
+            Vec::new(),
+        );
         for world in [&mut world, &mut fork] {
             assert_eq!(
                 world.ask(2, Action::Get),
@@ -591,9 +638,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_decided_and_applied_is_told_once_it_is_on_the_disk() {
+    fn commit_and_apply_events_are_reported_only_once_durable() {
         let mut world = World::new(None);
-        let told = |world: &mut World| {
+        let events = |world: &mut World| {
             let mut facts = Vec::new();
             world.0.facts(&mut facts);
             let slot = |fact| match fact {
@@ -605,17 +652,17 @@ mod tests {
         };
         world.ask(0, append());
         world.ask(1, append());
-        assert_eq!(told(&mut world), []);
+        assert_eq!(events(&mut world), []);
         world.until_stored();
         assert_eq!(
-            told(&mut world),
+            events(&mut world),
             [(1, false), (0, true), (2, false), (1, true)]
         );
-        assert_eq!(told(&mut world), []);
+        assert_eq!(events(&mut world), []);
     }
 
     #[test]
-    fn where_drift_is_bounded_a_pause_loses_no_tick() {
+    fn with_bounded_drift_a_pause_loses_no_tick() {
         let mut world = World::new(None);
         let mono = 10 * crate::settings::Knobs::default().heartbeat.0;
         let mut out = Vec::new();
@@ -626,21 +673,21 @@ mod tests {
     }
 
     #[test]
-    fn its_bugs_do_what_they_say() {
-        let mut hasty = World::new(Some("messages-before-sync"));
-        assert_eq!(hasty.ask(0, append()), [done(0, 0)]);
-        assert_eq!(hasty.ask(1, append()), [done(1, 1)]);
-        assert_eq!(hasty.0.bug(), (2, 2));
-        let mut forgetful = World::new(Some("applies-twice"));
+    fn each_injected_bug_behaves_as_described() {
+        let mut early_reply = World::new(Some("messages-before-sync"));
+        assert_eq!(early_reply.ask(0, append()), [done(0, 0)]);
+        assert_eq!(early_reply.ask(1, append()), [done(1, 1)]);
+        assert_eq!(early_reply.0.bug(), (2, 2));
+        let mut no_dedup = World::new(Some("applies-twice"));
         for place in [0, 1] {
-            forgetful.ask(0, append());
-            assert_eq!(answers(forgetful.until_stored()), [done(0, place)]);
+            no_dedup.ask(0, append());
+            assert_eq!(answers(no_dedup.until_stored()), [done(0, place)]);
         }
-        assert_eq!(forgetful.0.bug(), (1, 1));
-        let mut careless = World::new(Some("reads-ask-nobody"));
-        careless.ask(0, append());
-        // The append was answered to nobody, and is read all the same.
-        assert_eq!(careless.ask(1, Action::Get).len(), 1);
-        assert_eq!(careless.0.bug(), (1, 1));
+        assert_eq!(no_dedup.0.bug(), (1, 1));
+        let mut local_reads = World::new(Some("reads-ask-nobody"));
+        local_reads.ask(0, append());
+        // The read is answered at once, although the append is not acknowledged yet.
+        assert_eq!(local_reads.ask(1, Action::Get).len(), 1);
+        assert_eq!(local_reads.0.bug(), (1, 1));
     }
 }

@@ -1,8 +1,10 @@
-//! Changes of the configuration, for an engine that has them. The replicas stay the same; again and again
-//! an operator asks that some of them vote and the others only learn.
+//! A simulated operator that requests membership changes.
 //!
-//! Any of them may be asked for, one alone or none of those that vote now, and at any replica, whether it
-//! leads or not. So no set of replicas short of all is sure to be a quorum, and [`Served`] declares that.
+//! The set of replicas is fixed. The operator repeatedly asks for a random subset to be voters, and
+//! for the rest to be learners. The subset may be a single replica, or disjoint from the current
+//! voters. The request may go to any replica, leader or not.
+//!
+//! Only the full set of replicas is then certain to be a quorum, and [`Served`] declares that.
 //!
 //! [`Served`]: crate::kit::served::Served
 
@@ -10,26 +12,27 @@ use crate::ids::Node;
 use crate::process::Setup;
 use crate::settings::OwnSetting;
 
-/// For the [settings](super::service::ReplicatedLog::SETTINGS) of an engine that can
-/// [change who votes](super::service::ReplicatedLog::on_voters).
+/// The option that enables the operator. List it in [`SETTINGS`](crate::ReplicatedLog::SETTINGS) if
+/// the engine implements [`on_voters`](crate::ReplicatedLog::on_voters).
 pub const VOTERS: OwnSetting = OwnSetting {
     name: "voters",
     values: &["all", "changing"],
-    doc: "Whether all replicas vote, or an operator asks for other voters about once in a longest \
-          election timeout.",
+    doc: "With `all`, every replica is a voter. With `changing`, each replica is asked for a random \
+          new set of voters about once per maximum election timeout.",
 };
 
-/// Whether there is an operator.
+/// Returns whether the run has membership changes.
 pub(super) fn change(setup: &Setup) -> bool {
     setup.own(VOTERS.name) == Some("changing")
 }
 
-/// What the operator asks for at a tick, by a random number: nothing, or once in so many `ticks` some of the
-/// replicas, at least one.
-pub(super) fn asked(dice: u64, ticks: u64, replicas: u8) -> Option<Vec<Node>> {
-    let set = 1 + dice / ticks % ((1 << replicas) - 1);
+/// Derives the operator's request for one tick from a random number. Returns a non-empty set of
+/// voters with probability 1 / `ticks`.
+pub(super) fn asked(random: u64, ticks: u64, replicas: u8) -> Option<Vec<Node>> {
+    let set = 1 + random / ticks % ((1 << replicas) - 1);
     let voters = (0..replicas).filter(|node| set & 1 << node != 0);
-    dice.is_multiple_of(ticks)
+    random
+        .is_multiple_of(ticks)
         .then(|| voters.map(Node).collect())
 }
 
@@ -40,9 +43,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_set_is_asked_for_but_the_empty_one() {
-        let asked: Vec<Vec<Node>> = (0..70).filter_map(|dice| asked(dice, 10, 3)).collect();
-        let sets: BTreeSet<_> = asked.iter().filter(|set| !set.is_empty()).collect();
-        assert_eq!((asked.len(), sets.len()), (7, 7));
+    fn every_non_empty_set_of_voters_is_requested() {
+        let requests: Vec<Vec<Node>> = (0..70).filter_map(|random| asked(random, 10, 3)).collect();
+        let sets: BTreeSet<_> = requests.iter().filter(|set| !set.is_empty()).collect();
+        assert_eq!((requests.len(), sets.len()), (7, 7));
     }
 }

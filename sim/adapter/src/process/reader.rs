@@ -1,129 +1,136 @@
-//! What a subject may show of its messages and its media, for checkers and stories.
+//! Optional decoders of an engine's messages and files, for the checkers and the event log.
 
 use synod_port::files::FileName;
 
 use crate::process::MISUSE;
 
-/// What a message commits its sender to, for checkers, and what a person would call it.
+/// A decoded summary of a message between replicas.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Description {
-    /// The message's kind, `accept` and the like.
+    /// The kind of message, such as `accept`.
     pub kind: &'static str,
     /// The sender's ballot as (round, node), if the message has one.
     pub ballot: Option<(u64, u8)>,
-    /// The first slot that it is about.
+    /// The first slot that the message refers to, if any.
     pub slot: Option<u64>,
-    /// What the sender claims to have made durable.
+    /// The protocol statement that the message makes.
     pub claim: Claim,
 }
 
-/// What a message rests on: what must be on the sender's media, or have been sent, before it leaves.
+/// The protocol statement that a message makes. Checkers verify that it is backed by the sender's
+/// disk, or by earlier messages, at the time of sending.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum Claim {
-    /// Nothing.
+    /// The message makes no statement that is checked.
     #[default]
     Nothing,
-    /// A promise, with what was voted for before it.
+    /// A promise with the sender's earlier accepts (phase 1b).
     Promise(Promise),
-    /// Votes at this ballot in these slots.
+    /// The sender accepted values at this ballot in these slots (phase 2b).
     Votes((u64, u8), Vec<u64>),
-    /// Nothing on the media: a value is proposed, and rests on promises that were sent.
+    /// The sender proposes a value (phase 2a). This depends on the promises that were sent to it,
+    /// and not on its own disk.
     Proposal {
-        /// At this ballot, as (round, node).
+        /// The ballot as (round, node).
         ballot: (u64, u8),
-        /// In this slot.
+        /// The slot.
         slot: u64,
-        /// A hash of the value's bytes (`trace::event::value_hash`).
+        /// The [`value_hash`](crate::fact::value_hash) of the value.
         value: u64,
     },
 }
 
-/// One page of a promise, as it is sent.
+/// A promise message (phase 1b). A large promise is sent in chunks that each cover a slot range.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Promise {
-    /// What was promised, as (round, node); the node is the candidate.
+    /// The promised ballot as (round, node), where the node is the candidate.
     pub ballot: (u64, u8),
-    /// The first slot that the page is about.
+    /// The first slot that this chunk covers.
     pub from: u64,
-    /// The first slot that a later page is about; none: this page is about all slots from `from`
-    /// on.
+    /// The first slot of the next chunk, or `None` if this chunk covers all slots from `from` on.
     pub next: Option<u64>,
-    /// What it reports, in order of the slots. It says of every other slot of the page that its
-    /// sender never voted there.
+    /// The accepted values, in slot order. Leaving out a covered slot states that the sender never
+    /// accepted a value there.
     pub reports: Vec<Report>,
 }
 
-/// What a promise says of one slot.
+/// The entry of a promise for one slot.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Report {
     /// The slot.
     pub slot: u64,
-    /// The highest ballot at which the sender voted, as (round, node). Means nothing beside a value
-    /// that is chosen.
+    /// The highest ballot at which the sender accepted a value, as (round, node). Ignored if
+    /// `chosen` is true.
     pub ballot: (u64, u8),
-    /// A hash of the value's bytes (`trace::event::value_hash`).
+    /// The [`value_hash`](crate::fact::value_hash) of the value.
     pub value: u64,
-    /// The sender knows that this value is chosen.
+    /// Whether the sender knows that the value is chosen.
     pub chosen: bool,
 }
 
-/// What a reply to a client acknowledges.
+/// The log position that a reply to a client acknowledges.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Acknowledged {
-    /// A session is open, by this slot.
+    /// A session was opened.
     Registered {
-        /// The slot that ordered the registration.
+        /// The slot of the command that opened the session.
         slot: u64,
     },
     /// An operation took effect.
     Done {
-        /// Its session.
+        /// The operation's session.
         session: u64,
-        /// Its number in the session.
+        /// The operation's sequence number in the session.
         sequence: u64,
-        /// The slot that ordered it.
+        /// The slot that holds the operation.
         slot: u64,
-        /// Its index in the slot's batch.
+        /// The operation's index in the slot's batch.
         index: u16,
-        /// A hash of the result's bytes (`trace::event::value_hash`).
+        /// The [`value_hash`](crate::fact::value_hash) of the encoded result.
         result: u64,
     },
-    /// A read saw all slots below this one.
+    /// A read was served without going through the log.
     Read {
-        /// The first slot that it does not see.
+        /// The read observed exactly the slots below this one.
         below: u64,
     },
 }
 
-/// Reads the subject's bytes with code that shares nothing with the subject. Each of these is an offer
-/// of its own, and what is not offered is not judged:
+/// Decodes an engine's messages and files for the simulator.
 ///
-/// - names ([`Reader::describe`], [`Reader::kinds`], [`Reader::kind`]): stories and pages name
-///   messages, and faults can be aimed at a kind of them;
-/// - media ([`Reader::media`]): what a disk holds, without which `ghost` has facts alone, for steps that
-///   wait for a lag and for faults that know what is precious;
-/// - claims with media ([`Reader::claim`]): what a message rests on, for `before-durable`, `promises`
-///   and `proposals`. Without media there is nothing to hold a claim against;
-/// - replies ([`Reader::acknowledged`]): where a request was executed, for `exactly-once`, and with
-///   media for `durability`.
+/// Checkers trust the reader, so it should share no code with the engine. Otherwise a codec bug
+/// could hide itself. Every method is optional, and a check whose input is missing is skipped.
+///
+/// | Implement | To enable |
+/// |---|---|
+/// | [`describe`](Self::describe), [`kinds`](Self::kinds), [`kind`](Self::kind) | message names in the event log and HTML report; faults that target a kind of message |
+/// | [`media`](Self::media) | the full reference model (`ghost`), which otherwise has only instrumentation events; `lag` expectations; the `last-holder` role |
+/// | [`claim`](Self::claim) and `media` | `before-durable`, `promises` and `proposals` |
+/// | [`acknowledged`](Self::acknowledged) | `exactly-once` by log position; with `media`, `durability` |
 pub trait Reader: Sync {
-    /// Describes a message between replicas; none when it is damaged.
+    /// Decodes a message between replicas, or returns `None` if it is corrupt.
+    ///
+    /// Called to render traces, to match `[[override]]` entries, and for every message by the
+    /// default [`Subject::leads`](crate::Subject::leads).
     fn describe(&self, _bytes: &[u8]) -> Option<Description> {
         None
     }
 
-    /// All kinds of messages between replicas. None, when the subject does not offer this.
+    /// Returns the names of all kinds of message between replicas, or an empty list if the reader
+    /// does not classify messages.
     fn kinds(&self) -> &'static [&'static str] {
         &[]
     }
 
-    /// Which of [`Reader::kinds`] a message is of, as cheaply as possible: asked for every message
-    /// that is delivered. It may be damaged.
+    /// Returns the index of a message's kind in [`Reader::kinds`].
+    ///
+    /// Called for every delivered message, so it must be cheap. The bytes may be corrupt.
     fn kind(&self, _bytes: &[u8]) -> Option<usize> {
         None
     }
 
-    /// The name of a message's kind; none when it has none. Of [`Reader::kinds`], if there are any.
+    /// Returns the name of a message's kind. Uses [`Reader::kinds`], or [`Reader::describe`] if
+    /// that list is empty.
     fn kind_of(&self, bytes: &[u8]) -> Option<&'static str> {
         match self.kinds() {
             [] => self.describe(bytes).map(|description| description.kind),
@@ -131,59 +138,79 @@ pub trait Reader: Sync {
         }
     }
 
-    /// [`Reader::kind`], which has to be one of [`Reader::kinds`].
+    /// Calls [`Reader::kind`] and validates the result.
+    ///
+    /// # Panics
+    /// Panics if the index is out of range for [`Reader::kinds`].
     fn known_kind(&self, bytes: &[u8]) -> Option<usize> {
         let kind = self.kind(bytes)?;
         let kinds = self.kinds().len();
         assert!(
             kind < kinds,
-            "{MISUSE}the reader says that a message is of kind {kind} of {kinds}, from 0"
+            "{MISUSE}`Reader::kind` returned index {kind}, but there are only {kinds} message kinds"
         );
         Some(kind)
     }
 
-    /// Only the claim of a message, as cheaply as possible: asked for every message that is sent.
+    /// Decodes the protocol statement of a message between replicas.
+    ///
+    /// Called for every message that is sent, so it must be cheap.
     fn claim(&self, _bytes: &[u8]) -> Claim {
         Claim::Nothing
     }
 
-    /// Whether a message is a promise, as cheaply as possible: asked for every message that arrives.
+    /// Returns whether a message is a promise.
+    ///
+    /// Called for every delivered message. Override it if that can be done faster than
+    /// [`Reader::claim`].
     fn is_promise(&self, bytes: &[u8]) -> bool {
         matches!(self.claim(bytes), Claim::Promise(_))
     }
 
-    /// What a reply to a client acknowledges, as cheaply as possible; none for refusals, and when
-    /// the subject does not offer this.
+    /// Decodes the log position that a reply to a client acknowledges. Returns `None` for a
+    /// refusal, or if the reader does not decode replies.
+    ///
+    /// Called for every reply that is sent, so it must be cheap.
     fn acknowledged(&self, _bytes: &[u8]) -> Option<Acknowledged> {
         None
     }
 
-    /// Starts a reading of one node's media; none when the subject does not offer this.
+    /// Returns a new decoder for one replica's disk, or `None` if the reader does not decode files.
+    ///
+    /// Called for each replica at the start of a run.
     fn media(&self) -> Option<Box<dyn MediaReader>> {
         None
     }
 }
 
-/// Follows what is on one node's media, sync by sync.
+/// Tracks the protocol state that is durable on one replica's disk.
+///
+/// The simulator calls it whenever sectors or file names become durable. The reader appends each
+/// newly durable promise, accept, learned value or snapshot to `found`.
 pub trait MediaReader {
-    /// These sectors of the file have become durable, in order of their index, by a sync, though it
-    /// may have failed, or because they survived a power loss unsynced. `file` is its durable or
-    /// intended name.
+    /// Called when sectors of a file become durable: through an fsync, even a failed one, or by
+    /// surviving a power loss unsynced.
+    ///
+    /// `sectors` holds the index and content of each 512-byte sector, in ascending order. `file` is
+    /// the file's current name, which may not be durable yet.
     fn synced(&mut self, file: FileName, sectors: &[(u32, &[u8])], found: &mut Vec<Durable>);
 
-    /// A sync of the directory succeeded, or one that writes names too: it durably holds exactly these
-    /// names now. A reader that is never told takes every name for durable.
+    /// Called with the complete list of durable file names after a successful directory fsync, an
+    /// fsync on a journaled disk, or a power loss.
+    ///
+    /// Until the first call, a reader should treat every name as durable.
     fn named(&mut self, _names: &[FileName], _found: &mut Vec<Durable>) {}
 
-    /// A process starts on these files. What has no durable name by now may be gone, and a file
-    /// that is created under its name is another one.
+    /// Called when a process boots on this disk. A file without a durable name may be gone by now,
+    /// and a file that is later created under that name is a different file.
     fn booted(&mut self) {}
 
-    /// The power failed. The next call of [`named`](Self::named) lists the names that survived. A name that was
-    /// removed and used again since the last directory sync may then refer to either file.
+    /// Called on a power loss. The next call of [`named`](Self::named) lists the names that
+    /// survived. A name that was removed and reused since the last directory fsync may then refer
+    /// to either file.
     fn power_lost(&mut self) {}
 
-    /// A copy.
+    /// Returns an independent copy. Called when the run is forked.
     fn fork(&self) -> Box<dyn MediaReader>;
 }
 
@@ -193,31 +220,31 @@ impl Clone for Box<dyn MediaReader> {
     }
 }
 
-/// Something that a node's media holds from now on.
+/// A piece of protocol state that has become durable on a replica's disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Durable {
-    /// A promise of at least this ballot, in as many copies as count.
+    /// A promise of at least this ballot is durable, in every copy that the engine requires.
     Promise((u64, u8)),
-    /// A vote.
+    /// An accepted value (phase 2b).
     Vote {
         /// The slot.
         slot: u64,
         /// The ballot as (round, node).
         ballot: (u64, u8),
-        /// A hash of the value's bytes (`trace::event::value_hash`).
+        /// The [`value_hash`](crate::fact::value_hash) of the value.
         value: u64,
     },
-    /// A snapshot of all slots below this one: what is chosen in each of them, in the state that it led to.
+    /// A snapshot of the state that results from applying a prefix of the chosen values.
     Snapshot {
-        /// The first slot that is not in it.
+        /// The first slot that the snapshot does not cover.
         below: u64,
     },
-    /// What is chosen in a slot, which others told, whatever the node voted for there. No vote: it
-    /// makes nothing chosen.
+    /// A chosen value that the replica learned from a peer, regardless of its own accepts in the
+    /// slot. It is not an accept, so it does not count towards a quorum.
     Learned {
         /// The slot.
         slot: u64,
-        /// A hash of the value's bytes (`trace::event::value_hash`).
+        /// The [`value_hash`](crate::fact::value_hash) of the value.
         value: u64,
     },
 }

@@ -1,9 +1,9 @@
-//! What a reader may say.
+//! Tests of the provided methods of `Reader`.
 
 use super::*;
 
 #[test]
-fn a_kind_that_a_reader_does_not_have_is_the_subjects_fault() {
+fn an_out_of_range_kind_is_reported_as_misuse() {
     struct Confused;
     impl Reader for Confused {
         fn kinds(&self) -> &'static [&'static str] {
@@ -14,11 +14,12 @@ fn a_kind_that_a_reader_does_not_have_is_the_subjects_fault() {
         }
     }
     assert_eq!(Confused.kind_of(&[1]), Some("two"));
-    let panic = std::panic::catch_unwind(|| Confused.kind_of(&[2])).expect_err("there are two");
+    let panic =
+        std::panic::catch_unwind(|| Confused.kind_of(&[2])).expect_err("index 2 is out of range");
     assert_eq!(
         panic
             .downcast_ref::<String>()
             .and_then(|text| text.strip_prefix(MISUSE)),
-        Some("the reader says that a message is of kind 2 of 2, from 0")
+        Some("`Reader::kind` returned index 2, but there are only 2 message kinds")
     );
 }
