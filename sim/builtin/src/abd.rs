@@ -1,15 +1,19 @@
-//! The register of Attiya, Bar-Noy and Dolev (JACM 1995), with many writers (Lynch and Shvartsman
-//! 1997): get and put without a log and without a leader. It is the example of a foreign engine:
-//! right, and knowing nothing of how Synod does it.
+//! The ABD register (Attiya, Bar-Noy and Dolev, JACM 1995) with multiple writers (Lynch and
+//! Shvartsman, 1997): linearizable get and put without a log or a leader.
 //!
-//! An operation asks a majority for what it has, then has a majority store the highest of that: a
-//! put its value under a higher tag, a get what it found, so that no later get finds less. A
-//! replica says that something is stored when its disk has it: one file, written anew and renamed
-//! into place, so that it is always whole.
+//! It serves as the example of a correct third-party engine, and uses only the public adapter API.
+//! `cargo xtask guest` also builds this file as a package outside the workspace.
 //!
-//! A put that two replicas did would have two tags, and could come back after others. So only the
-//! replica that opened a session does its puts, each once, and the session ends with that boot.
-//! Nothing mends damage: a replica whose file is damaged halts.
+//! An operation has two phases. It queries a majority for their tagged values, and then stores a
+//! value at a majority. A put stores its value under a tag above all that it saw. A get writes back
+//! the value with the highest tag, so that no later get returns an older value. A replica
+//! acknowledges a store once it is durable, and saves its whole state atomically each time.
+//!
+//! If two replicas coordinated the same put, it would get two tags and could take effect again
+//! after later puts. So only the replica that opened a session executes the session's puts, each
+//! once, and the session expires when that replica restarts.
+//!
+//! There is no repair: a replica with a corrupt file halts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +27,7 @@ use synod_adapter::process::{
 use synod_linearizability::history::operation::{Action, Return, Text};
 use synod_port::files::{Bytes, DiskError, DiskOk, FileName};
 
-/// The subject.
+/// The ABD register as a system under test.
 #[derive(Clone, Copy, Debug)]
 pub struct Abd;
 
@@ -65,29 +69,33 @@ impl Subject for Abd {
     }
 }
 
-/// A value and its tag: a number, and the put that chose it. No two puts have the same tag; the
-/// default is the absent value's.
+/// A tag and its value. The tag is (counter, id of the put), so no two puts share a tag. The
+/// default tag marks an absent value.
 type Tagged = ((u64, u64), Text);
 
-/// An operation under way.
+/// A get or put that this replica coordinates.
 #[derive(Clone)]
 struct Operation {
     client: Client,
+    /// The session and the sequence number.
     request: [u64; 2],
     key: Text,
-    /// The value of a put.
+    /// The value of a put, or `None` for a get.
     put: Option<Text>,
-    /// The highest that was found; in the second phase, what is to be stored.
+    /// In the query phase, the value with the highest tag so far. Afterwards, the value to store.
     best: Tagged,
+    /// Whether the operation is in its second phase.
     storing: bool,
-    /// Who answered in this phase.
+    /// The replicas that have replied in the current phase.
     answered: BTreeSet<Node>,
 }
 
-/// The puts of a session that may come again, each done or not. Those below the floor have ended.
+/// The puts of one session that the client may still retry.
 #[derive(Clone, Default)]
 struct Puts {
+    /// The sequence number below which the client needs no more replies.
     floor: u64,
+    /// Whether each started put has completed, by sequence number.
     done: BTreeMap<u64, bool>,
 }
 
@@ -95,27 +103,28 @@ struct Puts {
 struct Replica {
     node: Node,
     replicas: u8,
+    /// The retransmission interval in nanoseconds.
     patience: u64,
     retry_at: u64,
-    /// The names of operations and sessions of this boot lie between these. The first one is drawn,
-    /// and the low byte is the node, so that no name comes twice.
+    /// The operation and session ids of this boot range from `first` to `name`. The low byte is the
+    /// node and the rest starts at a random value, so that ids do not repeat.
     first: u64,
     name: u64,
     operations: BTreeMap<u64, Operation>,
     puts: BTreeMap<u64, Puts>,
-    /// By session that is none of this boot's, the puts that came and have not ended.
+    /// The sequence numbers of refused puts, by session, for sessions not opened in this boot.
     strays: BTreeMap<u64, BTreeSet<u64>>,
     values: BTreeMap<Text, Tagged>,
     cell: Cell,
     ready: bool,
-    /// Whom to tell that an operation's value is stored: when what is being saved is durable, and
-    /// when what is saved next is.
+    /// The acknowledgements, as (coordinator, operation id), that wait for the save in progress.
     covered: Vec<(Node, u64)>,
+    /// The acknowledgements that wait for the next save.
     waiting: Vec<(Node, u64)>,
     out: Vec<Output>,
 }
 
-// The kinds of messages.
+// Message tags.
 const ASK: u64 = 1;
 const HAVE: u64 = 2;
 const STORE: u64 = 3;
@@ -185,9 +194,9 @@ impl Replica {
         if self.operations.is_empty() {
             self.retry_at = now + self.patience;
         }
-        let (name, best) = (self.fresh(), Tagged::default());
+        let (id, best) = (self.fresh(), Tagged::default());
         self.operations.insert(
-            name,
+            id,
             Operation {
                 client,
                 request,
@@ -198,17 +207,19 @@ impl Replica {
                 answered: BTreeSet::new(),
             },
         );
-        self.ask(name);
+        self.ask(id);
     }
 
-    /// A put of a session that was not opened in this boot. Who comes again did not find the
-    /// replica that it was sent to.
+    /// Refuses a put whose session was not opened in this boot.
+    ///
+    /// The first attempt is redirected to the replica that opened the session. A second attempt
+    /// means that the client could not reach that replica, so the session is reported as expired.
     fn turn_away(&mut self, from: Client, [session, sequence]: [u64; 2], floor: u64) {
         let [home, ..] = session.to_le_bytes();
-        let came = self.strays.entry(session).or_default();
-        *came = came.split_off(&floor);
-        let again = !came.insert(sequence);
-        let refusal = if again || home == self.node.0 {
+        let refused = self.strays.entry(session).or_default();
+        *refused = refused.split_off(&floor);
+        let is_retry = !refused.insert(sequence);
+        let refusal = if is_retry || home == self.node.0 {
             Refusal::SessionGone
         } else {
             Refusal::Retry(Some(Node(home)))
@@ -216,20 +227,20 @@ impl Replica {
         self.refuse(from, [session, sequence], refusal);
     }
 
-    /// Asks all who have not answered, this replica among them.
-    fn ask(&mut self, name: u64) {
+    /// Sends the current phase's message to each replica that has not replied, including this one.
+    fn ask(&mut self, id: u64) {
         let Some(Operation {
             key,
             best: ((number, put), value),
             storing,
             answered,
             ..
-        }) = self.operations.get(&name)
+        }) = self.operations.get(&id)
         else {
             return;
         };
         let bytes = frame(
-            &[if *storing { STORE } else { ASK }, name, *number, *put],
+            &[if *storing { STORE } else { ASK }, id, *number, *put],
             &[key, value],
         );
         let silent: Vec<Node> = (0..self.replicas)
@@ -252,7 +263,7 @@ impl Replica {
 
     fn on_message(&mut self, from: Node, bytes: &[u8]) {
         let Some(Packed {
-            words: [kind, name, number, put],
+            words: [kind, id, number, put],
             texts: [key, value],
             ..
         }) = unsealed(bytes).and_then(unpack)
@@ -263,7 +274,7 @@ impl Replica {
         match kind {
             ASK if self.ready => {
                 let ((number, put), value) = self.values.get(key).cloned().unwrap_or_default();
-                self.send(from, &frame(&[HAVE, name, number, put], &[key, &value]));
+                self.send(from, &frame(&[HAVE, id, number, put], &[key, &value]));
             }
             STORE if self.ready => {
                 let newer = self
@@ -274,20 +285,20 @@ impl Replica {
                 if newer {
                     self.values.insert(key.into(), found);
                 } else if self.waiting.is_empty() && self.cell.is_idle() {
-                    return self.send(from, &stored(name));
+                    return self.send(from, &stored(id));
                 }
-                // Even what is here already may not be durable yet.
-                self.waiting.push((from, name));
+                // Even a value that is already in memory may not be durable yet.
+                self.waiting.push((from, id));
             }
-            HAVE | STORED => self.on_answer(from, name, kind == STORED, found),
+            HAVE | STORED => self.on_answer(from, id, kind == STORED, found),
             _ => {}
         }
     }
 
-    fn on_answer(&mut self, from: Node, name: u64, stored: bool, found: Tagged) {
+    fn on_answer(&mut self, from: Node, id: u64, stored: bool, found: Tagged) {
         let Some(operation) = self
             .operations
-            .get_mut(&name)
+            .get_mut(&id)
             .filter(|operation| operation.storing == stored)
         else {
             return;
@@ -303,9 +314,9 @@ impl Replica {
             operation.storing = true;
             operation.answered.clear();
             if let Some(value) = &operation.put {
-                operation.best = ((operation.best.0.0 + 1, name), value.clone());
+                operation.best = ((operation.best.0.0 + 1, id), value.clone());
             }
-            return self.ask(name);
+            return self.ask(id);
         }
         let Operation {
             client,
@@ -313,7 +324,10 @@ impl Replica {
             put,
             best: (tag, value),
             ..
-        } = self.operations.remove(&name).expect("it was found above");
+        } = self
+            .operations
+            .remove(&id)
+            .expect("the operation was looked up above");
         if let Some(done) = self
             .puts
             .get_mut(&session)
@@ -329,16 +343,16 @@ impl Replica {
         self.done(client, [session, sequence], result);
     }
 
-    /// What waited for the disk is told, and what has changed meanwhile is saved.
+    /// Handles a disk completion, and sends the acknowledgements that waited for a finished save.
     fn on_disk(&mut self, result: Result<DiskOk, DiskError>) {
         match self.cell.on_disk(result) {
             Told::Nothing => {}
             Told::Read(bytes) => {
-                self.values = values_in(&bytes).expect("it was written here, and is intact")
+                self.values = values_in(&bytes).expect("the saved state passed its checksum")
             }
             Told::Saved => {
-                for (to, name) in std::mem::take(&mut self.covered) {
-                    self.send(to, &stored(name));
+                for (to, id) in std::mem::take(&mut self.covered) {
+                    self.send(to, &stored(id));
                 }
                 if !std::mem::replace(&mut self.ready, true) {
                     self.out.push(Output::Ready);
@@ -371,8 +385,8 @@ impl Process for Replica {
             Input::Disk { result, .. } => self.on_disk(result),
             Input::Deadline if now.mono >= self.retry_at => {
                 self.retry_at = now.mono + self.patience;
-                let names: Vec<u64> = self.operations.keys().copied().collect();
-                names.into_iter().for_each(|name| self.ask(name));
+                let ids: Vec<u64> = self.operations.keys().copied().collect();
+                ids.into_iter().for_each(|id| self.ask(id));
             }
             _ => {}
         }
@@ -390,8 +404,8 @@ impl Process for Replica {
     }
 }
 
-fn stored(name: u64) -> Bytes {
-    frame(&[STORED, name, 0, 0], &[b"", b""])
+fn stored(id: u64) -> Bytes {
+    frame(&[STORED, id, 0, 0], &[b"", b""])
 }
 
 fn frame(words: &[u64], texts: &[&[u8]]) -> Bytes {

@@ -1,6 +1,19 @@
 //! Adapters for the engines that ship with Synod.
 //!
+//! | `--subject` | Module | Purpose |
+//! |---|---|---|
+//! | `synod` (default) | [`paxos`] | Synod's multi-Paxos engine. It supports every check, and its injected bugs measure how well the harness finds bugs. |
+//! | `abd` | [`abd`] | A correct register without a log or a leader. It shows that the harness does not assume Paxos, and is a compact example of an adapter. |
+//! | `primary_copy` | [`primary_copy`] | A deliberately unsafe primary-backup store. It shows that the black-box checks catch a broken engine. |
+//!
 //! Linking this crate adds them to the [catalog](synod_adapter::catalog).
+//!
+//! ```
+//! use synod_adapter::Subject;
+//!
+//! assert!(!synod_builtin::abd::Abd.has_leader());
+//! assert_eq!(synod_adapter::catalog::default_subject(), "synod");
+//! ```
 
 pub mod abd;
 pub mod paxos;
@@ -19,7 +32,7 @@ mod tests {
     use crate::abd::Abd;
 
     #[test]
-    fn names_are_unique_and_found() {
+    fn subject_names_are_unique_and_can_be_looked_up() {
         let all: Vec<_> = all().collect();
         for (index, subject) in all.iter().enumerate() {
             assert!(
@@ -29,14 +42,14 @@ mod tests {
             );
             assert!(find(subject.name()).is_some_and(|found| found.name() == subject.name()));
         }
-        assert!(find("nobody").is_none());
+        assert!(find("unknown").is_none());
         assert_eq!(default_subject(), "synod");
     }
 
     #[test]
-    fn a_name_that_is_taken_is_refused() {
-        let refused = register(&[&Abd]).expect_err("it is built in");
-        assert_eq!(refused, "two subjects are called `abd`");
+    fn registering_the_name_of_a_built_in_subject_fails() {
+        let error = register(&[&Abd]).expect_err("`abd` is built in");
+        assert_eq!(error, "duplicate subject name `abd`");
         assert!(guests().is_empty());
     }
 }

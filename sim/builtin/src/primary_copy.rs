@@ -1,10 +1,14 @@
-//! A naive primary-backup store, here to be broken: the lowest-numbered replica that seems alive is
-//! the primary, writes to its own disk, answers, and copies to the others in its own time. It is
-//! synchronous in style: [`InOrder`] holds what it sends until the disk operations that it asked for
-//! before are done.
+//! A deliberately unsafe primary-backup store, which the checks are expected to fail.
 //!
-//! What it lacks, on purpose: a quorum, and anything that would keep two replicas from both being
-//! the primary.
+//! The lowest-numbered replica that appears alive is the primary. It writes to its own disk,
+//! replies to the client, and replicates asynchronously. There is no quorum, and nothing prevents
+//! two primaries.
+//!
+//! The code is written in a synchronous style: [`InOrder`] holds each message back until all
+//! earlier disk operations have completed.
+//!
+//! A message starts with `H` (heartbeat with the sender's view), `C` (copy of a record) or `Q`
+//! (query for all records).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +23,7 @@ use synod_adapter::process::{
 use synod_linearizability::history::operation::{Call, Return};
 use synod_port::files::{Bytes, DiskOk, DiskOp, FileName};
 
-/// The subject.
+/// The primary-backup store as a system under test.
 #[derive(Clone, Copy, Debug)]
 pub struct PrimaryCopy;
 
@@ -65,20 +69,23 @@ impl Subject for PrimaryCopy {
 #[derive(Clone, Default)]
 struct Replica {
     node: Node,
-    /// When each replica was heard last.
+    /// The time of the last message from each replica.
     heard: Vec<Option<u64>>,
-    /// Counts how often somebody became the primary; 0 while this one is a backup.
+    /// This replica's view number as primary, or 0 while it is a backup.
     view: u64,
+    /// The highest view number seen.
     highest: u64,
     heartbeat: u64,
+    /// How long a peer may be silent before it is presumed dead, in nanoseconds.
     silence: u64,
     next_beat: u64,
     ready: bool,
     values: KeyValue,
-    /// Everything that was done, in the order in which it was done here, and by (client, number)
-    /// what came of it.
+    /// The applied write records, in local order.
     log: Vec<Bytes>,
+    /// The results of the applied writes, by client and sequence number.
     done: BTreeMap<(u16, u64), Return>,
+    /// The length of the data file in bytes.
     length: u64,
     disk: InOrder,
 }
@@ -121,8 +128,9 @@ impl Replica {
         self.tell(&beat.into());
     }
 
-    /// Does a record, unless it was done before, and writes it down.
-    fn apply(&mut self, record: &Bytes, write: bool) -> Option<Return> {
+    /// Applies a record unless it is a duplicate. If `persist` is true, a successful write is also
+    /// appended to the data file.
+    fn apply(&mut self, record: &Bytes, persist: bool) -> Option<Return> {
         let (client, number, call) = parse(record)?;
         if let Some(result) = self.done.get(&(client, number)) {
             return Some(result.clone());
@@ -131,7 +139,7 @@ impl Replica {
         if result != Return::Done {
             return Some(result);
         }
-        if write {
+        if persist {
             let framed: Bytes = [&u32::try_from(record.len()).ok()?.to_le_bytes()[..], record]
                 .concat()
                 .into();
@@ -195,7 +203,7 @@ impl Replica {
         }
     }
 
-    /// Recovery: the length, then the bytes; then everybody is asked for what they have.
+    /// Drives recovery: reads the file's length, replays the file, and queries all peers.
     fn on_disk(&mut self, result: DiskOk) {
         match result {
             DiskOk::Length(length) => self.disk.disk(DiskOp::Read {
@@ -253,10 +261,11 @@ impl Process for Replica {
 }
 
 fn data() -> FileName {
-    FileName::new("data").expect("a short name")
+    FileName::new("data").expect("the name is valid")
 }
 
-/// (client, number, call) of a record: a client's number and what it sent.
+/// Decodes a record, which is a client number followed by the client's request. Returns the client,
+/// the sequence number and the operation.
 fn parse(record: &[u8]) -> Option<(u16, u64, Call)> {
     let (client, rest) = record.split_first_chunk()?;
     match request(rest)? {

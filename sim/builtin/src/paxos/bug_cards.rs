@@ -1,12 +1,12 @@
-//! The engine's planted bugs, as the command lists them.
+//! Describes the engine's injectable bugs to the simulator.
 
 use synod_adapter::process::Card;
 use synod_engine::bugs::Bug;
 
-/// All of them, in the order of their components.
+/// Returns the descriptions of all bugs, ordered by component.
 #[must_use]
 pub fn all() -> Vec<Card> {
-    let shown = |bug: &Bug| {
+    let describe = |bug: &Bug| {
         let card = bug.card();
         Card {
             name: card.name,
@@ -17,5 +17,5 @@ pub fn all() -> Vec<Card> {
             source: card.source,
         }
     };
-    Bug::ALL.iter().map(shown).collect()
+    Bug::ALL.iter().map(describe).collect()
 }

@@ -1,8 +1,9 @@
-//! The client's side of the engine's protocol, for its key-value store.
+//! The client codec for the engine's key-value store.
 //!
-//! Most reads ask the leader for a confirmed read; every fourth goes through the log like a write,
-//! so that both ways are exercised. A read's nonce carries its session and number, so that the
-//! answer finds its request.
+//! Most gets are sent as reads that the leader confirms without a log entry. A get with every
+//! fourth sequence number goes through the log like a write, so that both paths are tested. A
+//! confirmed read is identified only by a nonce, which therefore encodes its session and sequence
+//! number.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Answer, CLUSTER, Dialect, Refusal, Session};
@@ -13,17 +14,18 @@ use synod_engine::message::{Outcome, Request, RequestId};
 use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use synod_port::files::Bytes;
 
-/// Marks the nonce of a read; the rest is the session and, below it, the request's number.
+/// The bit that marks the nonce of a read. The other bits hold the session, followed by
+/// `SEQUENCE_BITS` bits of sequence number.
 const READ: u64 = 1 << 63;
 const SEQUENCE_BITS: u32 = 20;
 
-/// One read in so many goes through the log.
+/// A get goes through the log if its sequence number is a multiple of this.
 const LOGGED_READ_EVERY: u64 = 4;
 
-/// Room for most requests in their frames, in bytes.
+/// The initial buffer capacity in bytes, which is enough for most requests.
 const FRAME: usize = 256;
 
-/// The dialect of the engine with its key-value store.
+/// Encodes requests and decodes replies in the engine's client protocol.
 pub struct KeyValueDialect;
 
 impl Dialect for KeyValueDialect {
@@ -124,7 +126,7 @@ impl Dialect for KeyValueDialect {
     }
 }
 
-/// The session and the number of the read that has this nonce.
+/// Decodes the session and sequence number from a read's nonce. Returns `None` for other nonces.
 fn read(nonce: u64) -> Option<(Session, u64)> {
     (nonce & READ != 0).then_some((
         Session((nonce & !READ) >> SEQUENCE_BITS),

@@ -1,4 +1,5 @@
-//! Synod's own engine behind the port. Nothing else in the simulator names the engine.
+//! The adapter for Synod's multi-Paxos engine. No other part of the simulator depends on the
+//! engine.
 
 pub mod bug_cards;
 pub mod dialect;
@@ -23,7 +24,7 @@ use synod_port::files::FileName;
 
 use probe::SimProbe;
 
-/// The multi-Paxos engine.
+/// Synod's multi-Paxos engine as a system under test.
 pub struct Synod;
 
 impl Subject for Synod {
@@ -44,7 +45,7 @@ impl Subject for Synod {
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
         let config = config(setup, node);
         let bug = setup.bug.as_deref().and_then(Bug::named);
-        // Each probe type compiles the engine once more, so there are only two: none, and all.
+        // Each probe type instantiates the engine again, so only two types are used.
         match (setup.probe, bug) {
             (ProbeLevel::Nothing, _) | (ProbeLevel::BugsOnly, None) => host(config, ()),
             (level, bug) => host(config, SimProbe::new(level, bug)),
@@ -63,7 +64,7 @@ impl Subject for Synod {
         &dialect::KeyValueDialect
     }
 
-    /// A boot reads what it cannot read twelve times over.
+    /// Recovery tries a failing read 12 times before it gives up.
     fn disk_failures_borne(&self) -> u32 {
         11
     }
@@ -126,14 +127,14 @@ fn config(setup: &Setup, node: Node) -> Config {
         snapshot_slots: knobs.snapshot.into(),
         snapshot_bytes: knobs.snapshot_bytes.into(),
         scrub_interval: Span(knobs.scrub.0),
-        // More than one of a full segment.
+        // Half a segment, so that scrubbing a full segment takes more than one read.
         scrub_bytes: knobs.segment / 2,
         segment_bytes: knobs.segment,
         block_bytes: knobs.block,
     }
 }
 
-/// What a probe level offers to an observer.
+/// An engine probe from which the simulator can collect instrumentation events.
 trait Watch: Probe + Clone + 'static {
     fn facts(&mut self, _: &mut Vec<Fact>) {}
 }
@@ -142,18 +143,18 @@ impl Watch for () {}
 
 impl Watch for SimProbe {
     fn facts(&mut self, into: &mut Vec<Fact>) {
-        // Most steps have none.
+        // Most steps produce no events.
         if !self.facts.is_empty() {
             into.extend(self.facts.drain(..).map(from_engine_fact));
         }
     }
 }
 
-/// An engine node behind the port.
+/// An engine node as a simulated process.
 #[derive(Clone)]
 struct Host<P: Watch> {
     node: EngineNode<KeyValue, P>,
-    /// Clients by the numbers of their connections, which begin anew with each boot.
+    /// The client of each connection number. Numbering restarts at every boot.
     connections: Vec<Client>,
 }
 
@@ -228,7 +229,7 @@ impl<P: Watch> Process for Host<P> {
     }
 }
 
-/// Takes the engine's outputs as the simulator's.
+/// Converts the engine's outputs to the simulator's.
 struct Port<'a> {
     out: &'a mut Vec<Output>,
     connections: &'a [Client],
@@ -243,7 +244,8 @@ impl io::Sink for Port<'_> {
                 self.out.push(Output::Send { to, bytes });
             }
             io::Output::Reply { to, bytes } => {
-                let to = self.connections[usize::try_from(to.0).expect("it is one of them")];
+                let to = self.connections
+                    [usize::try_from(to.0).expect("a connection number fits in a usize")];
                 self.out.push(Output::Reply { to, bytes });
             }
             io::Output::Disk { op, what } => self.out.push(Output::Disk { op, what }),

@@ -1,4 +1,4 @@
-//! The engine probe of a simulation.
+//! The probe that the simulator installs in the engine.
 
 use synod_adapter::process::ProbeLevel;
 use synod_engine::bugs::Bug;
@@ -10,7 +10,7 @@ use synod_engine::probe::{BugCount, BugsOnly, Probe};
 pub(super) struct SimProbe {
     level: ProbeLevel,
     bugs: BugsOnly,
-    /// The facts that the simulator has not taken yet.
+    /// The instrumentation events that the simulator has not collected yet.
     pub facts: Vec<Fact>,
 }
 

@@ -1,11 +1,13 @@
-//! A small reader of the engine's bytes for the checkers. It shares no code with the engine: both
-//! follow the written format, so a mistake of the engine's codec or log is not repeated here.
+//! An independent decoder of the engine's messages and files, for the checkers.
 //!
-//! A frame, all integers little-endian:
+//! It follows the documented formats and shares no code with the engine, so a bug in the engine's
+//! codec or log is not repeated here.
 //!
-//! | bytes | what |
+//! A frame has this layout, with little-endian integers:
+//!
+//! | bytes | content |
 //! |---|---|
-//! | 0..4 | CRC-32C of all that follows |
+//! | 0..4 | CRC-32C of the rest of the frame |
 //! | 4 | version, 1 |
 //! | 5 | class: 1 peer, 2 request, 3 reply |
 //! | 6..14 | cluster |
@@ -14,7 +16,7 @@
 //! | 23 | kind of the body, within its class |
 //! | 24.. | body |
 //!
-//! A ballot is a round (u64) and a node (u8). [`media`] reads files.
+//! A ballot is a round (u64) and a node (u8). [`media`] decodes the files.
 
 mod headers;
 pub mod media;
@@ -29,7 +31,7 @@ use synod_adapter::process::{
 
 use crate::paxos::reader::media::Media;
 
-/// Where a frame's parts begin.
+/// The offsets of a frame's fields.
 mod at {
     pub const VERSION: usize = 4;
     pub const CLASS: usize = 5;
@@ -41,7 +43,7 @@ const VERSION: u8 = 1;
 const CLASS_PEER: u8 = 1;
 const CLASS_REPLY: u8 = 3;
 
-/// Kinds of messages between replicas that matter beyond their name.
+/// The tags of the peer messages that need their own decoding.
 mod kind {
     pub const PREPARE: u8 = 3;
     pub const PROMISE: u8 = 4;
@@ -54,14 +56,14 @@ mod kind {
     pub const SNAPSHOT_PART: u8 = 14;
 }
 
-/// Kinds of replies that acknowledge.
+/// The tags of the replies that acknowledge a request.
 mod reply {
     pub const REGISTERED: u8 = 1;
     pub const DONE: u8 = 2;
     pub const READ: u8 = 3;
 }
 
-/// The names of messages by their kind, from 1.
+/// The names of the peer messages, indexed by tag minus 1.
 const NAMES: [&str; 14] = [
     "canvass",
     "canvass-reply",
@@ -79,31 +81,34 @@ const NAMES: [&str; 14] = [
     "snapshot-part",
 ];
 
-/// The bytes of a ballot.
+/// The size of an encoded ballot in bytes.
 const BALLOT: usize = 9;
-/// A reply's body begins with a tag (u8) and two words that name the request.
+/// The size of the request id at the start of a reply's body: a tag (u8) and two u64.
 const REQUEST_ID: usize = 17;
 
-/// The reader.
+/// The [`Reader`] for the engine's messages and files.
 #[derive(Clone, Copy, Debug)]
 pub struct SynodReader;
 
 impl SynodReader {
-    /// The ballot of a heartbeat of that sender. The checksum is not looked at: a replica that
-    /// leads says so again and again.
+    /// Returns the ballot of a heartbeat, if the ballot belongs to the sender.
+    ///
+    /// For speed, the checksum is not verified. A leader repeats its heartbeat, so missing one is
+    /// harmless.
     #[must_use]
     pub fn leads(from: u8, bytes: &[u8]) -> Option<(u64, u8)> {
         Self::own_ballot(kind::HEARTBEAT, from, bytes)
     }
 
-    /// The ballot of a prepare of that sender, as cheaply.
+    /// Returns the ballot of a prepare, if the ballot belongs to the sender. The checksum is not
+    /// verified.
     #[must_use]
     pub fn campaigns(from: u8, bytes: &[u8]) -> Option<(u64, u8)> {
         Self::own_ballot(kind::PREPARE, from, bytes)
     }
 
-    fn own_ballot(of: u8, from: u8, bytes: &[u8]) -> Option<(u64, u8)> {
-        if bytes.get(at::KIND) != Some(&of) {
+    fn own_ballot(tag: u8, from: u8, bytes: &[u8]) -> Option<(u64, u8)> {
+        if bytes.get(at::KIND) != Some(&tag) {
             return None;
         }
         ballot(bytes, at::BODY).filter(|ballot| ballot.1 == from)
@@ -130,13 +135,13 @@ impl Reader for SynodReader {
         }
         let kind = *bytes.get(at::KIND)?;
         let name = NAMES[self.kind(bytes)?];
-        let of_no_ballot = [
+        let without_ballot = [
             kind::CATCH_UP,
             kind::CATCH_UP_REPLY,
             kind::FETCH_SNAPSHOT,
             kind::SNAPSHOT_PART,
         ];
-        let ballot = if of_no_ballot.contains(&kind) {
+        let ballot = if without_ballot.contains(&kind) {
             None
         } else {
             Some(ballot(bytes, at::BODY)?)
@@ -180,8 +185,7 @@ impl Reader for SynodReader {
             return None;
         }
         match *bytes.get(at::KIND)? {
-            // A session is named after the place that opened it: the slot + 1, shifted by 16, and
-            // the index.
+            // A session id is the log position that opened it: `(slot + 1) << 16 | index`.
             reply::REGISTERED => Some(Acknowledged::Registered {
                 slot: (word(bytes, OUTCOME)? >> 16).checked_sub(1)?,
             }),
@@ -204,7 +208,7 @@ impl Reader for SynodReader {
     }
 }
 
-/// Ballot, count (u32), slots.
+/// Decodes the body of an `accepted`: ballot, count (u32), slots.
 fn votes(bytes: &[u8]) -> Option<Claim> {
     let ballot = ballot(bytes, at::BODY)?;
     let slots = bytes.get(at::BODY + BALLOT + 4..)?;
@@ -217,7 +221,8 @@ fn votes(bytes: &[u8]) -> Option<Claim> {
     ))
 }
 
-/// Ballot, slot, the first slot not known to be chosen, length (u32), value.
+/// Decodes the body of an `accept`: ballot, slot, first slot not known to be chosen, length (u32),
+/// value.
 fn proposal(bytes: &[u8]) -> Option<Claim> {
     const SLOT: usize = at::BODY + BALLOT;
     const LENGTH: usize = SLOT + 8 + 8;
@@ -229,8 +234,10 @@ fn proposal(bytes: &[u8]) -> Option<Claim> {
     })
 }
 
-/// Ballot, first slot, whether a page follows (u8), where it begins, the first slot not known to be
-/// chosen, count (u32), reports: slot, ballot, whether it is chosen (u8), length (u32), value.
+/// Decodes the body of a `promise`: ballot, first slot, whether another chunk follows (u8), first
+/// slot of that chunk, first slot not known to be chosen, count (u32), entries.
+///
+/// Each entry has: slot, ballot, whether the value is chosen (u8), length (u32), value.
 fn promise(bytes: &[u8]) -> Option<Promise> {
     const FROM: usize = at::BODY + BALLOT;
     const MORE: usize = FROM + 8;
@@ -296,9 +303,8 @@ mod tests {
         word.to_le_bytes()
     }
 
-    /// The page from slot 40 on of a promise of 6.r2, with two votes, and another page from slot 50
-    /// on.
-    fn page() -> Vec<u8> {
+    /// A promise chunk for ballot 6.r2 that covers the slots 40..50 and reports two accepts.
+    fn promise_chunk() -> Vec<u8> {
         let report = |slot: u64, node: u8, chosen: u8, value: &[u8]| {
             let length = u32::try_from(value.len()).unwrap().to_le_bytes();
             [&n(slot)[..], &n(5), &[node, chosen], &length, value].concat()
@@ -321,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn promises_and_votes_are_claims_and_nothing_else_is() {
+    fn only_promise_accept_and_accepted_messages_make_claims() {
         let promise = Claim::Promise(Promise {
             ballot: (6, 1),
             from: 40,
@@ -347,15 +353,15 @@ mod tests {
             slot: Some(40),
             claim: promise.clone(),
         };
-        assert_eq!(SynodReader.claim(&page()), promise);
-        assert_eq!(SynodReader.describe(&page()), Some(expected));
+        assert_eq!(SynodReader.claim(&promise_chunk()), promise);
+        assert_eq!(SynodReader.describe(&promise_chunk()), Some(expected));
         let last = frame(CLASS_PEER, kind::PROMISE, &[&ROUND, &[1], &n(40), &[0; 21]]);
-        let nothing = Promise {
+        let empty = Promise {
             ballot: (6, 1),
             from: 40,
             ..Promise::default()
         };
-        assert_eq!(SynodReader.claim(&last), Claim::Promise(nothing));
+        assert_eq!(SynodReader.claim(&last), Claim::Promise(empty));
         let accepted = frame(
             CLASS_PEER,
             kind::ACCEPTED,
@@ -397,8 +403,8 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_not_described_and_a_cut_frame_claims_nothing() {
-        let promise = page();
+    fn a_corrupt_frame_is_not_described_and_a_truncated_frame_makes_no_claim() {
+        let promise = promise_chunk();
         for at in 0..promise.len() {
             let mut bytes = promise.clone();
             bytes[at] ^= 1;
@@ -417,7 +423,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_tell_what_they_acknowledge() {
+    fn successful_replies_decode_to_their_log_position() {
         let id = |tag: u8, a: u64, b: u64| [&[tag][..], &n(a), &n(b)].concat();
         let registered = frame(
             CLASS_REPLY,

@@ -1,5 +1,5 @@
-//! Segment headers decide whether the records that reach the disk count: a header can void groups of
-//! earlier segments, and can mark its own segment as provisional.
+//! Tracks segment headers, which decide whether synced records count as durable. A header can void
+//! groups in earlier segments, and can mark its own segment as provisional.
 
 use std::rc::Rc;
 
@@ -8,7 +8,7 @@ use synod_adapter::process::Durable;
 
 use super::sectors::{SECTOR, word};
 
-/// The offsets of the fields in a header.
+/// The offsets of the header fields that this module reads.
 const CUT: usize = 40;
 const PROVISIONAL_SINCE: usize = 80;
 
@@ -17,7 +17,8 @@ const PROVISIONAL_SINCE: usize = 80;
 struct Cut {
     segment: u64,
     group: u64,
-    /// The segment has had a durable name. The cut outlives it, because compaction removes files in any order.
+    /// Whether the segment has ever had a durable name. The cut then outlives the segment, because
+    /// compaction removes files in any order.
     is_durable: bool,
 }
 
@@ -29,12 +30,13 @@ pub(super) struct Headers {
     provisional_since: Option<u64>,
     /// The same number for the last repair whose snapshot became durable, or 0.
     confirmed: u64,
-    /// The records of the provisional segments.
+    /// The records of the provisional segments, which are withheld until the repair's snapshot is
+    /// durable.
     held: Rc<Vec<Durable>>,
 }
 
 impl Headers {
-    /// The first sector of a segment has reached the disk.
+    /// Records a segment's header, which has become durable. A corrupt header is ignored.
     pub(super) fn synced(&mut self, segment: u64, header: &[u8]) {
         if header.len() != SECTOR || crc32_iscsi(&header[4..]).to_le_bytes() != header[..4] {
             return;
@@ -55,7 +57,7 @@ impl Headers {
         }
     }
 
-    /// Exactly these segments, in ascending order, have durable names now.
+    /// Updates the cuts, given all segments that now have durable names, in ascending order.
     pub(super) fn named(&mut self, segments: &[u64]) {
         Rc::make_mut(&mut self.cuts).retain_mut(|cut| {
             cut.is_durable |= segments.binary_search(&cut.segment).is_ok();
@@ -68,20 +70,21 @@ impl Headers {
         });
     }
 
-    /// Whether a later segment voids this group.
+    /// Returns whether a later segment voids this group.
     pub(super) fn is_void(&self, segment: u64, group: u64) -> bool {
         let voids = |cut: &Cut| cut.is_durable && cut.segment > segment && cut.group < group;
         self.cuts.iter().any(voids)
     }
 
-    /// Holds back the records from index `first` on, if their segment is provisional.
+    /// Withholds the records in `found[first..]` if their segment is provisional.
     pub(super) fn hold(&mut self, segment: u64, found: &mut Vec<Durable>, first: usize) {
         if self.provisional_since.is_some_and(|since| segment >= since) {
             Rc::make_mut(&mut self.held).extend(found.drain(first..));
         }
     }
 
-    /// A snapshot has become durable, so the provisional segments count. Returns their records.
+    /// Confirms the provisional segments after a snapshot became durable, and returns their
+    /// records.
     pub(super) fn confirm(&mut self) -> Vec<Durable> {
         self.confirmed = self.provisional_since.take().unwrap_or(self.confirmed);
         Rc::unwrap_or_clone(std::mem::take(&mut self.held))

@@ -1,14 +1,15 @@
-//! Reads the engine's files as they become durable, sync by sync. The format is the one that the
-//! engine's `log` documents.
+//! Decodes the engine's files as they become durable. The engine's `log` module documents the
+//! format.
 //!
-//! A vote counts when its whole group was synced in a segment whose name, `log-N`, is durable; so
-//! what is written into `tmp-N` counts from the sync of the directory that follows its renaming. A
-//! promise counts when every copy of a promise with a durable name is at least as high: then any
-//! copy that is left intact tells it. Sectors whose checksum does not fit count for nothing.
+//! - An accept is durable once its whole group is synced in a segment with a durable name `log-N`.
+//!   Records in `tmp-N` therefore count from the directory fsync that follows the rename.
+//! - A promise is durable once every copy with a durable name holds at least its ballot. Any one
+//!   intact copy is then enough to recover it.
+//! - A sector with a bad checksum is ignored.
 //!
-//! A vote that has counted is never taken back, whatever recovery makes of it later. A group that is
-//! already void when it reaches the disk never counts, and the provisional log of a repair counts only
-//! with its snapshot (`headers`).
+//! An accept that was reported as durable is never retracted, even if recovery later drops it. A
+//! group that is already void when it reaches the disk is never reported. The provisional log of a
+//! repair is reported only together with its snapshot (see `headers`).
 
 use std::rc::Rc;
 
@@ -23,14 +24,16 @@ use super::snapshots::Snapshots;
 
 const PROMISE_MAGIC: &[u8] = b"SPR2";
 
-/// Kind, slot, ballot round, ballot node: what a vote's record has before its value.
+/// The tag of an accept record.
 const VOTE: u8 = 1;
+/// The bytes before the value in an accept record: tag, slot, ballot round, ballot node.
 const VOTE_HEAD: usize = 18;
-/// Kind, slot: what a value's record has before it that was learned.
+/// The tag of a record with a learned value.
 const LEARNED: u8 = 2;
+/// The bytes before the value in a learned record: tag, slot.
 const LEARNED_HEAD: usize = 9;
 
-/// What a file is for.
+/// The kind of a file, from its name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Role {
     /// `log-N`.
@@ -55,7 +58,7 @@ impl Role {
     }
 }
 
-/// A group whose sectors did not all come yet.
+/// A group of which only some sectors are durable.
 #[derive(Clone, Default, Debug)]
 struct Partial {
     segment: u64,
@@ -65,25 +68,26 @@ struct Partial {
     payload: Vec<u8>,
 }
 
-/// A copy of the promise that was synced.
+/// A synced copy of the promise.
 #[derive(Clone, Copy, Debug)]
 struct Promise {
     file: FileName,
+    /// Whether the file's name is durable.
     named: bool,
-    /// None: its sector is damaged.
+    /// The promised ballot, or `None` if the sector is corrupt.
     ballot: Option<(u64, u8)>,
 }
 
-/// The reading of one node's files.
+/// The [`MediaReader`] for one replica of the engine.
 #[derive(Clone, Default, Debug)]
 pub struct Media {
-    /// Names are told; until then every name counts as durable.
+    /// Whether `MediaReader::named` has been called. Until then, every name counts as durable.
     told: bool,
-    /// Segments with a durable name.
+    /// The segments with a durable name, in ascending order.
     segments: Rc<Vec<u64>>,
-    /// Copies of the promise with a durable name.
+    /// The promise files with a durable name.
     copies: Rc<Vec<FileName>>,
-    /// Votes that wait for their segment's name.
+    /// The synced records whose segment has no durable name yet, with the segment number.
     waiting: Rc<Vec<(u64, Durable)>>,
     partial: Partial,
     promises: Vec<Promise>,
@@ -103,8 +107,7 @@ impl MediaReader for Media {
                         && self.segments.binary_search(&segment).is_ok());
                 if !named && let Some((0, header)) = sectors.first() {
                     self.headers.synced(segment, header);
-                    // The header is written anew: an earlier file that was being prepared under
-                    // this number is gone.
+                    // A new header replaces any earlier file that was prepared under this number.
                     Rc::make_mut(&mut self.waiting).retain(|(other, _)| *other != segment);
                 }
                 let first = found.len();
@@ -113,7 +116,7 @@ impl MediaReader for Media {
                 }
                 if !named && found.len() > first {
                     Rc::make_mut(&mut self.waiting)
-                        .extend(found.drain(first..).map(|vote| (segment, vote)));
+                        .extend(found.drain(first..).map(|record| (segment, record)));
                 }
                 self.headers.hold(segment, found, first);
             }
@@ -157,12 +160,12 @@ impl MediaReader for Media {
         }
         segments.sort_unstable();
         if !self.waiting.is_empty() {
-            // Segments are prepared one after another: what waits below the newest that has its
-            // name was given up.
+            // Segments are prepared in order, so an unnamed one below the newest named segment was
+            // abandoned.
             let newest = segments.last().copied().unwrap_or(0);
-            Rc::make_mut(&mut self.waiting).retain(|(segment, vote)| {
+            Rc::make_mut(&mut self.waiting).retain(|(segment, record)| {
                 if segments.binary_search(segment).is_ok() {
-                    found.push(vote.clone());
+                    found.push(record.clone());
                     self.headers.hold(*segment, found, found.len() - 1);
                 }
                 *segment > newest
@@ -186,7 +189,8 @@ impl MediaReader for Media {
     }
 
     fn power_lost(&mut self) {
-        // The name may still be that of a removed segment. If it is the new one's, recovery writes the records again.
+        // The surviving name may refer to a removed segment with the same number. If it refers to
+        // the new segment, recovery writes the records again.
         let is_unambiguous = |(segment, _): &(u64, Durable)| !self.segments.contains(segment);
         Rc::make_mut(&mut self.waiting).retain(is_unambiguous);
     }
@@ -203,7 +207,7 @@ impl MediaReader for Media {
 }
 
 impl Media {
-    /// One sector of a segment; a group that it completes gives its votes.
+    /// Decodes one sector of a segment, and reports the records of the group if it is complete.
     fn sector(&mut self, segment: u64, index: u32, sector: &[u8], found: &mut Vec<Durable>) {
         let Ok(sector): Result<&[u8; SECTOR], _> = sector.try_into() else {
             return;
@@ -244,17 +248,17 @@ impl Media {
         }
     }
 
-    /// Reports the promise that every copy with a durable name tells, when it has changed.
+    /// Reports the lowest ballot among the promise copies with a durable name, if it has changed.
     fn weigh(&mut self, found: &mut Vec<Durable>) {
-        let told = self.told;
-        let counts = |promise: &&Promise| promise.named || !told;
-        let pairs = |letter: &str| {
+        let tracks_names = self.told;
+        let counts = |promise: &&Promise| promise.named || !tracks_names;
+        let has_copy = |prefix: &str| {
             self.promises
                 .iter()
                 .filter(counts)
-                .any(|promise| promise.file.as_bytes().starts_with(letter.as_bytes()))
+                .any(|promise| promise.file.as_bytes().starts_with(prefix.as_bytes()))
         };
-        if !pairs("promise-a-") || !pairs("promise-b-") {
+        if !has_copy("promise-a-") || !has_copy("promise-b-") {
             return;
         }
         let lowest = self
@@ -263,15 +267,19 @@ impl Media {
             .filter(counts)
             .filter_map(|promise| promise.ballot)
             .min();
-        // Before names are told nobody says what was removed: the older pairs may be gone.
-        let lowest = if told { lowest } else { self.best_pair() };
+        // Without a list of names, removals are invisible, and older pairs may be gone.
+        let lowest = if tracks_names {
+            lowest
+        } else {
+            self.best_pair()
+        };
         if lowest != self.promised {
             self.promised = lowest;
             found.extend(lowest.map(Durable::Promise));
         }
     }
 
-    /// The highest promise that both copies of a pair tell, whatever became of the others.
+    /// Returns the highest ballot that both copies of some pair hold, ignoring the other pairs.
     fn best_pair(&self) -> Option<(u64, u8)> {
         let generation = |promise: &Promise| {
             promise
@@ -292,7 +300,8 @@ impl Media {
     }
 }
 
-/// The votes, and what was learned, among the records: length (u32), then so many bytes.
+/// Decodes the accepts and learned values in a group's payload. Each record has a u32 length
+/// prefix.
 fn records(mut payload: &[u8], found: &mut Vec<Durable>) {
     while let Some((length, rest)) = payload.split_first_chunk::<4>() {
         let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
@@ -319,11 +328,11 @@ fn records(mut payload: &[u8], found: &mut Vec<Durable>) {
     }
 }
 
-/// The ballot of a promise's sector.
+/// Decodes the ballot in a promise file's sector, or returns `None` if the sector is corrupt.
 fn promise(sector: &[u8]) -> Option<(u64, u8)> {
     let sector: &[u8; SECTOR] = sector.try_into().ok()?;
-    let sound = crc32_iscsi(&sector[4..]).to_le_bytes() == sector[..4];
-    (sound && &sector[4..8] == PROMISE_MAGIC).then(|| (word(sector, 32), sector[48]))
+    let is_intact = crc32_iscsi(&sector[4..]).to_le_bytes() == sector[..4];
+    (is_intact && &sector[4..8] == PROMISE_MAGIC).then(|| (word(sector, 32), sector[48]))
 }
 
 #[doc(hidden)]

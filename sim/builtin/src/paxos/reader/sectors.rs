@@ -1,12 +1,12 @@
-//! What the sectors of all files have in common.
+//! Decoding helpers for the sectors of log segments and snapshots.
 
 use crc_fast::crc32_iscsi;
 
 pub(super) const SECTOR: usize = 512;
-/// The most payload in a sector.
+/// The maximum payload of a sector, in bytes.
 pub(super) const PAYLOAD_MAX: usize = SECTOR - at::PAYLOAD;
 
-/// Where a sector of a group has its parts.
+/// The offsets of the fields in a sector of a group.
 pub(super) mod at {
     pub const GROUP: usize = 4;
     pub const INDEX: usize = 20;
@@ -15,7 +15,8 @@ pub(super) mod at {
     pub const PAYLOAD: usize = 28;
 }
 
-/// The checksum of a sector continues from where it belongs.
+/// Verifies a sector's checksum. It also covers the segment number and the sector's index, so a
+/// misdirected write fails it.
 pub(super) fn is_sound(segment: u64, index: u32, sector: &[u8; SECTOR]) -> bool {
     let mut summed = [0; 8 + SECTOR];
     summed[8..].copy_from_slice(sector);
@@ -24,7 +25,7 @@ pub(super) fn is_sound(segment: u64, index: u32, sector: &[u8; SECTOR]) -> bool 
     crc32_iscsi(&summed).to_le_bytes() == sector[..4]
 }
 
-/// What decimal digits say.
+/// Parses ASCII decimal digits.
 pub(super) fn number(digits: &[u8]) -> Option<u64> {
     digits.iter().try_fold(0u64, |number, digit| {
         let digit = digit.checked_sub(b'0').filter(|digit| *digit < 10)?;

@@ -1,5 +1,5 @@
-//! Reads snapshots as they become durable: one counts when all of it was synced under a `new-` name, and
-//! its name `snap-N` is durable.
+//! Detects when a snapshot becomes durable: all its sectors were synced under the name `new-N`, and
+//! the name `snap-N` is durable.
 
 use crc_fast::crc32_iscsi;
 use synod_adapter::process::Durable;
@@ -8,35 +8,37 @@ use synod_port::files::FileName;
 use super::sectors::{PAYLOAD_MAX, SECTOR, is_sound, number, word};
 
 const MAGIC: &[u8] = b"SSN1";
-/// What marks the place of a snapshot's sectors.
+/// The bit that is set in a snapshot's number when it is used in sector checksums.
 const PLACE: u64 = 1 << 63;
 
-/// Those that wait for their name: number, and the first slot that is not in it.
+/// The snapshots of one replica that are not durable yet.
 #[derive(Clone, Default, Debug)]
 pub(super) struct Snapshots {
+    /// The fully synced snapshots that lack a durable name, as (number, first slot not covered).
     waiting: Vec<(u64, u64)>,
-    /// The snapshot whose first sectors were synced last. A large one takes several syncs.
+    /// The snapshot that is partly synced. A large snapshot takes several fsyncs.
     partial: Option<Partial>,
 }
 
-/// A snapshot that is on the disk up to some sector.
+/// A snapshot of which a prefix is synced.
 #[derive(Clone, Copy, Debug)]
 struct Partial {
     number: u64,
     below: u64,
-    /// The first sector that is not on the disk.
+    /// The index of the first sector that is not synced.
     next: u64,
     /// The number of sectors in the file.
     end: u64,
 }
 
 impl Snapshots {
-    /// Sectors of a file were synced. `told` says that names are told.
+    /// Records synced sectors of a file. If `tracks_names` is false, a complete snapshot counts
+    /// without waiting for its name.
     pub(super) fn synced(
         &mut self,
         file: FileName,
         sectors: &[(u32, &[u8])],
-        told: bool,
+        tracks_names: bool,
         found: &mut Vec<Durable>,
     ) {
         let Some(number) = file.as_bytes().strip_prefix(b"new-").and_then(number) else {
@@ -45,14 +47,14 @@ impl Snapshots {
         let Some(below) = self.completes(number, sectors) else {
             return;
         };
-        if told {
+        if tracks_names {
             self.waiting.push((number, below));
         } else {
             found.push(Durable::Snapshot { below });
         }
     }
 
-    /// The directory durably holds these names now.
+    /// Reports the waiting snapshots whose name is among the durable `names`.
     pub(super) fn named(&mut self, names: &[FileName], found: &mut Vec<Durable>) {
         if self.waiting.is_empty() {
             return;
@@ -68,13 +70,13 @@ impl Snapshots {
         });
     }
 
-    /// The first slot that is not in the snapshot, if it is whole with these sectors.
+    /// Returns the first slot that the snapshot does not cover, if these sectors complete it.
     fn completes(&mut self, number: u64, sectors: &[(u32, &[u8])]) -> Option<u64> {
         let mut rest = sectors;
-        if let [(0, header), behind @ ..] = sectors {
+        if let [(0, header), body @ ..] = sectors {
             // A power loss can free a number for another file.
             self.waiting.retain(|(other, _)| *other != number);
-            (self.partial, rest) = (Partial::of(number, header), behind);
+            (self.partial, rest) = (Partial::of(number, header), body);
         }
         let mut partial = self.partial.take_if(|partial| partial.number == number)?;
         for (index, sector) in rest {
@@ -90,12 +92,12 @@ impl Snapshots {
 }
 
 impl Partial {
-    /// Reads the header of a snapshot, if it is intact.
+    /// Decodes a snapshot's header, or returns `None` if it is corrupt.
     fn of(number: u64, header: &[u8]) -> Option<Self> {
-        let sound = header.len() == SECTOR
+        let is_intact = header.len() == SECTOR
             && crc32_iscsi(&header[4..]).to_le_bytes() == header[..4]
             && &header[4..8] == MAGIC;
-        sound.then(|| Self {
+        is_intact.then(|| Self {
             number,
             below: word(header, 24),
             next: 1,

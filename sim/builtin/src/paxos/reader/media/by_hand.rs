@@ -1,16 +1,17 @@
-//! Writes files by hand, for tests here and of the suite.
+//! Builds the sectors of the engine's files without the engine, for the tests of the reader and of
+//! the checkers.
 
 use super::*;
 
-/// The name.
+/// Parses a file name.
 pub fn name(name: &str) -> FileName {
     FileName::new(name).expect("a valid file name")
 }
 
-/// A vote's record.
+/// Encodes an accept record.
 pub fn vote(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
     let length = u32::try_from(VOTE_HEAD + value.len())
-        .expect("it fits")
+        .expect("the record is short")
         .to_le_bytes();
     [
         &length[..],
@@ -23,20 +24,31 @@ pub fn vote(slot: u64, ballot: (u64, u8), value: &[u8]) -> Vec<u8> {
     .concat()
 }
 
-/// The sectors of a group from `first` on.
+/// Encodes a group of records as (index, sector) pairs, starting at sector `first`.
 pub fn group(segment: u64, first: u32, group: u64, records: &[Vec<u8>]) -> Vec<(u32, Vec<u8>)> {
     let payload = records.concat();
     let count = payload.len().div_ceil(SECTOR - at::PAYLOAD);
     let chunks = payload.chunks(SECTOR - at::PAYLOAD).enumerate();
     chunks
         .map(|(part, chunk)| {
-            let index = first + u32::try_from(part).expect("it fits");
+            let index = first + u32::try_from(part).expect("the group is short");
             let mut sector = vec![0; SECTOR];
             sector[4..12].copy_from_slice(&group.to_le_bytes());
-            sector[20..22].copy_from_slice(&u16::try_from(part).expect("it fits").to_le_bytes());
-            sector[22..24].copy_from_slice(&u16::try_from(count).expect("it fits").to_le_bytes());
-            sector[24..26]
-                .copy_from_slice(&u16::try_from(chunk.len()).expect("it fits").to_le_bytes());
+            sector[20..22].copy_from_slice(
+                &u16::try_from(part)
+                    .expect("the group is short")
+                    .to_le_bytes(),
+            );
+            sector[22..24].copy_from_slice(
+                &u16::try_from(count)
+                    .expect("the group is short")
+                    .to_le_bytes(),
+            );
+            sector[24..26].copy_from_slice(
+                &u16::try_from(chunk.len())
+                    .expect("a chunk fits in a sector")
+                    .to_le_bytes(),
+            );
             sector[28..28 + chunk.len()].copy_from_slice(chunk);
             let sum = crc32_iscsi(
                 &[
@@ -52,7 +64,7 @@ pub fn group(segment: u64, first: u32, group: u64, records: &[Vec<u8>]) -> Vec<(
         .collect()
 }
 
-/// The sector of a promise.
+/// Encodes the only sector of a promise file.
 pub fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
     let mut sector = vec![0; SECTOR];
     sector[4..8].copy_from_slice(PROMISE_MAGIC);
@@ -63,7 +75,7 @@ pub fn promise(ballot: (u64, u8)) -> Vec<(u32, Vec<u8>)> {
     vec![(0, sector)]
 }
 
-/// Sectors as a sync tells them.
+/// Borrows sectors in the form that [`MediaReader::synced`] takes.
 pub fn borrowed(sectors: &[(u32, Vec<u8>)]) -> Vec<(u32, &[u8])> {
     sectors
         .iter()

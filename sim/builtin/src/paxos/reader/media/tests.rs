@@ -1,4 +1,4 @@
-//! Tests of the reader on files that are written by hand.
+//! Tests of the storage reader, on sectors that are built without the engine.
 
 use super::by_hand::{borrowed, group, name, promise, vote};
 use super::*;
@@ -27,7 +27,7 @@ fn found(slot: u64, value: &[u8]) -> Durable {
 }
 
 #[test]
-fn a_group_gives_its_votes_and_what_was_learned() {
+fn a_synced_group_yields_its_accepts_and_learned_values() {
     let mut media = Media::default();
     named(&mut media, &["log-00000007"]);
     let learned = [&11u32.to_le_bytes()[..], &[2], &4u64.to_le_bytes(), b"xy"].concat();
@@ -47,7 +47,7 @@ fn a_group_gives_its_votes_and_what_was_learned() {
 }
 
 #[test]
-fn a_group_of_many_sectors_counts_when_it_is_whole() {
+fn a_group_of_several_sectors_counts_only_when_complete() {
     let mut media = Media::default();
     named(&mut media, &["log-00000001"]);
     let long = vec![9; 1200];
@@ -69,7 +69,7 @@ fn a_group_of_many_sectors_counts_when_it_is_whole() {
 }
 
 #[test]
-fn no_flipped_bit_and_no_misdirected_sector_gives_a_vote() {
+fn a_corrupt_or_misdirected_sector_yields_no_accept() {
     let mut media = Media::default();
     named(&mut media, &["log-00000001", "log-00000002"]);
     let sectors = group(1, 5, 2, &[vote(4, (3, 1), b"abc")]);
@@ -119,7 +119,7 @@ fn a_prepared_segment_counts_once_its_name_is_durable() {
     assert_eq!(
         named(&mut media, &["log-00000004"]),
         [],
-        "a segment that was given up"
+        "segment 3 was abandoned"
     );
     assert!(media.waiting.is_empty());
     let late = group(3, 1, 4, &[vote(5, (3, 1), b"abc")]);
@@ -131,12 +131,12 @@ fn a_prepared_segment_counts_once_its_name_is_durable() {
     assert_eq!(
         synced(&mut Media::default(), "log-00000003", &late),
         [found(5, b"abc")],
-        "names are not told"
+        "without a list of names, every name is durable"
     );
 }
 
 #[test]
-fn a_prepared_segment_that_was_begun_anew_forgets_what_was_in_it() {
+fn rewriting_the_header_of_a_prepared_segment_discards_its_records() {
     let mut media = Media::default();
     named(&mut media, &[]);
     let header = (0, vec![0; SECTOR]);
@@ -147,7 +147,7 @@ fn a_prepared_segment_that_was_begun_anew_forgets_what_was_in_it() {
     assert_eq!(named(&mut media, &["log-00000002"]), []);
 }
 
-/// The first sector of a segment.
+/// Encodes the header sector of a segment.
 fn header(cut: u64, provisional_since: u64) -> Vec<(u32, Vec<u8>)> {
     let mut sector = vec![0; SECTOR];
     sector[40..48].copy_from_slice(&cut.to_le_bytes());
@@ -173,7 +173,7 @@ fn a_group_that_is_void_when_it_reaches_the_disk_does_not_count() {
 }
 
 #[test]
-fn a_provisional_log_counts_with_its_snapshot() {
+fn a_provisional_log_counts_only_once_its_snapshot_is_durable() {
     let mut media = Media::default();
     named(&mut media, &[]);
     synced(&mut media, "tmp-00000002", &header(9, 2));
@@ -202,7 +202,7 @@ fn a_provisional_log_counts_with_its_snapshot() {
 }
 
 #[test]
-fn a_promise_counts_in_both_copies() {
+fn a_promise_counts_once_both_copies_are_synced() {
     let mut media = Media::default();
     let [a, b] = ["promise-a-00000001", "promise-b-00000001"];
     assert_eq!(synced(&mut media, a, &promise((1, 0))), []);
@@ -221,7 +221,7 @@ fn a_promise_counts_in_both_copies() {
     assert_eq!(
         synced(&mut media, a, &damaged),
         [],
-        "the other copy still tells it"
+        "the other copy still holds the previous promise"
     );
     assert_eq!(
         synced(&mut media, b, &promise((6, 2))),
@@ -251,7 +251,7 @@ fn a_new_pair_counts_when_the_old_one_is_durably_removed() {
 }
 
 #[test]
-fn a_copy_whose_name_was_lost_says_nothing_of_a_later_file_of_that_name() {
+fn a_promise_copy_whose_name_was_lost_does_not_count_for_a_later_file_of_that_name() {
     let mut media = Media::default();
     let [a, b, a2, b2] = [
         "promise-a-00000001",
@@ -269,7 +269,7 @@ fn a_copy_whose_name_was_lost_says_nothing_of_a_later_file_of_that_name() {
     assert_eq!(
         named(&mut media, &[a, b]),
         [],
-        "a power loss took the second pair's names"
+        "the second pair's names were lost with the power"
     );
     media.booted();
     assert_eq!(
@@ -280,7 +280,7 @@ fn a_copy_whose_name_was_lost_says_nothing_of_a_later_file_of_that_name() {
 }
 
 #[test]
-fn without_names_the_best_pair_counts() {
+fn without_a_list_of_names_the_highest_complete_pair_counts() {
     let mut media = Media::default();
     for (file, ballot) in [
         ("promise-a-00000001", (1, 0)),
@@ -296,7 +296,7 @@ fn without_names_the_best_pair_counts() {
     assert_eq!(
         synced(&mut media, "promise-a-00000003", &promise((7, 1))),
         [],
-        "half a pair takes nothing back"
+        "an incomplete pair does not lower the promise"
     );
 }
 
