@@ -1,13 +1,17 @@
-//! The oracle: every choice of a run goes through [`Choices`].
+//! The source of all nondeterminism in a run: every random decision goes through [`Choices`].
 //!
-//! A decision is a function of (seed, label, ordinal). [`Seeded`] keeps one ChaCha8 stream for each
-//! label, so a choice that is not asked for, or comes later, moves no other. One decision takes one
-//! 64-bit word of its stream, whatever its range, without rejection: the bias is below range /
-//! 2^64.
+//! Each decision has a [`Label`], and is a function of the seed, the label, and the number of
+//! earlier decisions with that label. [`Seeded`] keeps one ChaCha8 stream per label, so skipping or
+//! delaying a decision changes no decision with another label. A decision consumes exactly one
+//! 64-bit word, without rejection sampling. The bias is below `range / 2^64`.
 //!
-//! What a label names is what can be taken out of a run on its own: a fault by its number, a client,
-//! a request of it, a link, a disk. The ordinal counts within that. So whatever is taken out takes
-//! its own decisions with it, and no other.
+//! A label names something that can be removed from a run on its own: a fault, a client, a request,
+//! a link or a disk. Removing it removes its decisions and leaves all others unchanged. Shrinking
+//! depends on this.
+//!
+//! This crate is compiled with little optimisation, but a run makes decisions at every event. The
+//! functions on that path are `#[inline]`, so that the calling crate compiles them at its own
+//! optimisation level.
 
 pub mod loose;
 pub mod overrides;
@@ -22,139 +26,152 @@ use serde::{Deserialize, Serialize};
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::Span;
 
-/// What is being decided. A topic is one decision: two that share one would move each other.
+/// The kind of a random decision.
 ///
-/// The topics before [`Topic::FIRST_RARE`] are asked all the time, by a few parties each.
+/// Each kind has its own topic, because two kinds that shared a stream would shift each other's
+/// values. The discriminant selects the random stream, so reordering the variants changes every
+/// digest. `a` and `b` are the fields of the [`Label`].
+///
+/// The topics before `Target` are drawn often, and have few labels each.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[repr(u8)]
 pub enum Topic {
-    /// Drawing the plan from the scenario; `a` is the draw's place.
+    /// A value of the plan. `a` is the [`Place`](crate::plan::dice::Place).
     Plan,
-    /// Delay of a message on a link `a` to `b`.
+    /// The delay of a message on the link from `a` to `b`.
     Latency,
-    /// Loss of a message.
+    /// Whether a message is lost.
     Loss,
-    /// Duplication of a message, and how much later the copy comes.
+    /// Whether a message is duplicated, and the delay of the copy.
     Duplicate,
-    /// Damage of a message, and where.
+    /// Whether a message is corrupted, and where.
     Corrupt,
-    /// Time of a disk access; `a` is the node.
+    /// The latency of a disk operation other than an fsync. `a` is the node.
     DiskAccess,
-    /// Time of a sync.
+    /// The latency of an fsync. `a` is the node.
     DiskSync,
-    /// When a client asks; `a` is the client.
+    /// The pause before a client's next request. `a` is the client.
     Think,
-    /// What a request of a client's workload does. The streams from here to `Audit` have one word
-    /// for each request, drawn when it begins.
+    /// The operation of a workload request. Each topic from here to `Audit` consumes one word per
+    /// request, when the request starts.
     Operation,
-    /// On which key.
+    /// The key of a request.
     Key,
-    /// Whether it is sent to a second replica at once.
+    /// Whether a request is sent to two replicas at once.
     Double,
-    /// To which.
+    /// The second replica of such a request.
     Second,
-    /// Whether it is abandoned.
+    /// Whether the client abandons a request after sending it.
     Abandon,
-    /// Whether a definite refusal ends it.
+    /// Whether the client gives up a request after a definite refusal, instead of retrying.
     Refusal,
-    /// Whether its acknowledgement is audited; `b` is 1 for requests that a script or a check asks
-    /// for.
+    /// Whether the acknowledgement of a request is audited. `b` is 1 for the requests of a script
+    /// or a check.
     Audit,
 
-    /// Which replica a request asks first; `a` is the client, `b` the request.
+    /// The replica that gets a request's first attempt. `a` is the client and `b` the request.
     Target,
-    /// Which replica it tries next.
+    /// The replica that gets a retry.
     Retry,
-    /// How long it waits after a refusal.
+    /// How long a client waits after a refusal.
     Backoff,
-    /// Entropy of a boot; `a` is what brought the process back, `b` the node.
+    /// The entropy of a boot. `a` is the fault whose end restarted the process, and `b` the node.
     Boot,
-    /// Loss by a link fault; `a` is the fault, `b` the link. From here on `a` is the fault.
+    /// Whether a targeted fault drops a message. `b` is the link. In this and the following topics,
+    /// `a` is the fault unless stated otherwise.
     FaultLoss,
-    /// Duplication by a link fault.
+    /// Whether a targeted fault duplicates a message.
     FaultDuplicate,
-    /// Damage by a link fault.
+    /// Whether a targeted fault corrupts a message.
     FaultCorrupt,
-    /// Whether a sync fails; `b` is the node. From here on `b` is the node.
+    /// Whether an fsync fails. In this and the following topics, `b` is the node unless stated
+    /// otherwise.
     SyncFailure,
     /// Whether a write fails.
     WriteFailure,
-    /// How much of a failed write lands.
+    /// How much of a failed write reaches the file.
     WritePart,
     /// Whether a read fails.
     ReadFailure,
-    /// What survives a kill.
+    /// Which in-flight disk operations take effect after a process kill, and when.
     KillKeep,
-    /// What survives a power loss.
+    /// Which unsynced sectors survive a power loss.
     PowerKeep,
-    /// Which unsynced names survive.
+    /// Which unsynced directory operations survive a power loss.
     NamesKeep,
-    /// Where bits rot.
+    /// Which sectors are corrupted, and how.
     BitRot,
     /// Which write is misdirected, and where to.
     Misdirect,
-    /// After which output of a step a process dies.
+    /// The output of a step after which a process crashes.
     DeathInStep,
-    /// At which operation of its recovery a process dies.
+    /// The disk operation of its recovery at which a process crashes.
     DeathInRecovery,
-    /// Whether a stale time sample is used after a pause.
+    /// Whether the first step after a pause sees a clock reading from before the pause.
     StaleSample,
-    /// Whether after a pause the deadline comes before the messages.
+    /// Whether a process handles its timer before its queued messages after a pause.
     DeadlineFirst,
-    /// How much of a failed sync lands, and what is read of the rest.
+    /// Which data of a failed fsync becomes durable, and how the rest reads back.
     SyncPart,
-    /// Whether a promise or a vote is audited, and how; `a` is who gives it, `b` to whom.
+    /// Whether the fencing audit samples a promise or an accept, and with which fault. `a` is the
+    /// sender and `b` the receiver.
     Fence,
-    /// The order of priorities, and the moments at which it changes.
+    /// The priorities of the [`Priorities`](priorities::Priorities) scheduler, and the points at
+    /// which they change.
     Priority,
-    /// How long a new session takes to come about; `a` and `b` are its ends.
+    /// How long it takes to open a session between the replicas `a` and `b`.
     Connect,
-    /// How long `a` takes to notice that its session with `b` has ended.
+    /// How long replica `a` takes to notice that its session with `b` has ended.
     Notice,
-    /// How long word of the end takes to `a`, if there is any.
+    /// The latency of the connection reset that tells `a` that the session has ended, if one is
+    /// sent.
     Reset,
-    /// How long a session outlasts a partition.
+    /// How long a session survives a partition before it times out.
     Outlast,
-    /// Whether what stands beside something that is written goes with the power.
+    /// Whether a power loss destroys the other sectors of a block that is being written.
     TornBlock,
-    /// Whether damage strikes where files hold nothing yet.
+    /// Whether corruption hits sectors that have not been written yet.
     UnusedRot,
-    /// How much lands of a write that a full disk refuses; `a` is the node.
+    /// How much of a write reaches the file when the disk is full. `a` is the node.
     FullPart,
-    /// The timer of `a`, among what has a priority. Nothing is drawn for it.
+    /// Names the timer of node `a` in the [`Priorities`](priorities::Priorities) scheduler. Nothing
+    /// is drawn from this stream.
     Timer,
 }
 
 impl Topic {
-    /// The first topic of which most labels are never asked, or once.
+    /// The first topic with many labels that are each used rarely. Such streams are kept in a map.
     const FIRST_RARE: Self = Self::Target;
 }
 
-/// What is being decided, and of whom.
+/// Identifies a random stream: a kind of decision, and up to two entities that it concerns.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Label {
-    /// What.
+    /// The kind of decision.
     pub topic: Topic,
-    /// The first party.
+    /// The first entity. Its meaning depends on the topic.
     pub a: u16,
-    /// The second party.
+    /// The second entity, or 0 if there is none.
     pub b: u16,
 }
 
 impl Label {
-    /// A label of one party.
+    /// Returns the label for one entity.
+    #[inline]
     #[must_use]
     pub const fn of(topic: Topic, a: u16) -> Self {
         Self { topic, a, b: 0 }
     }
 
-    /// A label of two parties.
+    /// Returns the label for two entities, such as the ends of a link.
+    #[inline]
     #[must_use]
     pub const fn link(topic: Topic, a: u16, b: u16) -> Self {
         Self { topic, a, b }
     }
 
-    /// A label of a fault.
+    /// Returns the label for a fault at a node or link.
+    #[inline]
     #[must_use]
     pub const fn fault(topic: Topic, at: FaultAt) -> Self {
         Self {
@@ -165,23 +182,25 @@ impl Label {
     }
 }
 
-/// A fault where it strikes: every decision of it is one for each node.
+/// A fault together with a node or link that it affects. Each such pair has its own random streams.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct FaultAt {
-    /// Which.
+    /// The fault.
     pub fault: FaultNumber,
-    /// The node, or the link between two replicas.
+    /// The node, or a link between replicas encoded as `from << 8 | to`.
     pub node: u16,
 }
 
 impl FaultAt {
-    /// This fault at this node.
+    /// Returns the pair of a fault and a node.
+    #[inline]
     #[must_use]
     pub const fn node(fault: FaultNumber, node: u16) -> Self {
         Self { fault, node }
     }
 
-    /// This fault on the link between two replicas.
+    /// Returns the pair of a fault and a link between two replicas.
+    #[inline]
     #[must_use]
     pub const fn link(fault: FaultNumber, from: u16, to: u16) -> Self {
         Self {
@@ -190,7 +209,8 @@ impl FaultAt {
         }
     }
 
-    /// What no fault is behind.
+    /// Returns the pair for an event at a node that no fault caused.
+    #[inline]
     #[must_use]
     pub const fn nobody(node: u16) -> Self {
         Self {
@@ -200,98 +220,115 @@ impl FaultAt {
     }
 }
 
-/// A thing that decisions are about.
+/// The entity that a decision concerns, named independently of its [`Label`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Matter {
-    /// The message of this number on the link between two parties.
+    /// A message, as (sender, receiver, number on the link).
     Message(u16, u16, u32),
     /// A node's disk.
     Disk(u16),
-    /// A fault, or the heal or the script, at a node or a link.
+    /// A fault, the final heal or a script step, at a node or link.
     Fault(FaultAt),
-    /// The session of this number between two replicas.
+    /// A session, as (replica, replica, session number).
     Session(u16, u16, u64),
     /// A client.
     Client(u16),
-    /// A client's request of this number.
+    /// A request, as (client, request number).
     Request(u16, u16),
 }
 
-/// Where a run leaves the way that its seed would go: after so many events its oracle answers
-/// independently, as this salt has it. Whatever else names the run, its branches in the order of
-/// their events name it to the end.
+/// A point at which a run switches to new random streams.
+///
+/// A plan and its branches, in event order, determine the whole run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Branch {
-    /// Events that are handled before.
+    /// The number of events that are handled before the switch.
     pub event: u64,
-    /// Which way it goes; any number.
+    /// An arbitrary number that selects the new streams.
     pub salt: u64,
 }
 
-/// How a run's choices are made.
+/// How a run makes its random decisions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
-    /// Each at random, by the seed.
+    /// Draw every decision at random from the seed.
     #[default]
     Random,
-    /// At random; then, for some seven times as long, anew from moments of the run that are rare
-    /// in it.
+    /// Run at random, then spend about seven times as many events on re-runs from rare states of
+    /// that run.
     Branching,
-    /// Delays by priority: who is last in an order that is drawn takes as long as the weather
-    /// allows.
+    /// Delay links and disks by a random priority order (PCT). The lowest priority gets the maximum
+    /// latency.
     Priorities,
 }
 
-/// Answers every question that a run leaves open.
+/// The source of a run's random decisions. The simulated world owns one, and calls it for every
+/// decision.
 pub trait Choices {
-    /// A number in `0..range`; `range` is at least 1.
+    /// Returns a number in `0..range`. `range` must be at least 1.
     fn draw(&mut self, label: Label, range: u64) -> u64;
 
-    /// An index into `candidates` things whose order is open; at least 1.
+    /// Returns an index in `0..candidates`. `candidates` must be at least 1.
+    #[inline]
     fn pick(&mut self, label: Label, candidates: usize) -> usize {
         usize::try_from(self.draw(label, candidates as u64))
-            .expect("an index below a usize is a usize")
+            .expect("the index is below `candidates`")
     }
 
-    /// Says what the next decisions are about, in names that owe nothing to labels: an oracle may
-    /// keep a record by it, or answer otherwise. One that answers by label does not listen.
+    /// Announces the entity that the next decisions concern.
+    ///
+    /// Tests use this to record decisions independently of their labels. A source that decides by
+    /// label ignores it.
+    #[inline]
     fn about(&mut self, _: Matter) {}
 
-    /// How much later than it could the timer of this node wakes it, so long at most. By chance it is on
-    /// time: what delays a process there are faults.
+    /// Returns how late a node's timer fires, up to the given maximum. Called when a timer is set.
+    ///
+    /// By default timers are on time, and only injected faults delay a process.
+    #[inline]
     fn oversleeps(&mut self, _: u16, _: Span) -> Span {
         Span(0)
     }
 
-    /// The fault phase is over: from here on nothing is chosen to do harm.
+    /// Called when the fault phase ends, and in the forks of audits. Later decisions must not be
+    /// adversarial.
+    #[inline]
     fn calm(&mut self) {}
 
-    /// A copy that answers the same from here on.
+    /// Returns a copy that makes the same decisions from here on.
     fn fork(&self) -> Box<dyn Choices>;
 
-    /// An oracle that answers independently of this one; the same salt gives the same oracle.
+    /// Returns a source whose decisions are independent of this one's. The same salt gives the same
+    /// source.
     fn branch(&self, salt: u64) -> Box<dyn Choices>;
 }
 
-/// Parts per million that are certain.
+/// A probability of 1, in parts per million.
 pub const CERTAIN: u32 = 1_000_000;
 
 impl dyn Choices + '_ {
-    /// True with a probability in parts per million. Draws a word even for 0 and for certainty, so
-    /// that the next answers stay.
+    /// Returns true with a probability of `ppm` parts per million.
+    ///
+    /// It consumes a word even if the probability is 0 or 1, so that changing a probability does
+    /// not shift later decisions.
+    #[inline]
     pub fn chance(&mut self, label: Label, ppm: u32) -> bool {
         self.draw(label, u64::from(CERTAIN)) < u64::from(ppm)
     }
 
-    /// A number in `low..=high`.
+    /// Returns a number in `low..=high`.
+    #[inline]
     pub fn between(&mut self, label: Label, low: u64, high: u64) -> u64 {
         low + self.draw(label, (high - low).saturating_add(1))
     }
 
-    /// A span with an exponential distribution of this mean, cut at `max`. Integers only.
-    /// The lowest number stands for `max`, whatever the mean: nothing else is as long.
+    /// Returns an exponentially distributed duration with this mean, capped at `max`. Uses integer
+    /// arithmetic only.
+    ///
+    /// A draw of 0 gives `max` for any mean, so that a scheduler can force the longest delay.
+    #[inline]
     pub fn exponential(&mut self, label: Label, mean: Span, max: Span) -> Span {
         let word = self.draw(label, WHOLE);
         if word == 0 {
@@ -303,8 +340,8 @@ impl dyn Choices + '_ {
     }
 }
 
-/// The range that [`exponential`](<dyn Choices>::exponential) asks for, and nobody else: the lowest
-/// number is the longest span, and in every other range of times the highest.
+/// The range that `exponential` draws from. It is the only latency draw with this range, and the
+/// only one in which a lower number means a longer delay.
 const WHOLE: u64 = u64::MAX;
 
 /// ln 2 with 32 fractional bits.
@@ -322,9 +359,10 @@ static LOG2_Q20: [u32; 257] = {
     table
 };
 
-/// log2(eighths / 256) with 20 fractional bits for a number in 256..512, by repeated squaring.
-const fn log2_q20(eighths: u64) -> u32 {
-    let mut mantissa = eighths << 23;
+/// Returns log2(scaled / 256) with 20 fractional bits, by repeated squaring. `scaled` must be in
+/// `256..512`.
+const fn log2_q20(scaled: u64) -> u32 {
+    let mut mantissa = scaled << 23;
     let mut fraction = 0;
     let mut bit = 20;
     while bit > 0 {
@@ -338,13 +376,14 @@ const fn log2_q20(eighths: u64) -> u32 {
     fraction
 }
 
-/// -log2(word / 2^64) with 20 fractional bits, about 17 of them exact, by linear interpolation in a
-/// table.
+/// Returns -log2(word / 2^64) with 20 fractional bits, by linear interpolation in a table. About 17
+/// of the bits are exact.
+#[inline]
 fn minus_log2_q20(word: u64) -> u64 {
     let zeros = word.leading_zeros();
     let mantissa = (word << zeros) >> 31;
     let (index, rest) = (
-        usize::try_from((mantissa >> 24) & 0xff).expect("8 bits"),
+        usize::try_from((mantissa >> 24) & 0xff).expect("the index has 8 bits"),
         mantissa & 0xff_ffff,
     );
     let (low, high) = (u64::from(LOG2_Q20[index]), u64::from(LOG2_Q20[index + 1]));
@@ -352,23 +391,25 @@ fn minus_log2_q20(word: u64) -> u64 {
     ((u64::from(zeros) + 1) << 20) - fraction
 }
 
-/// The oracle of a seed: one ChaCha8 stream for each label.
+/// The default source of decisions: one ChaCha8 stream per label, keyed by the seed.
 #[derive(Clone)]
 pub struct Seeded {
     key: [u8; 32],
-    /// By topic, then `a`, then `b`; made when first asked.
+    /// The streams of the frequent topics, indexed by topic, `a` and `b`. Created on first use.
     streams: Vec<Vec<Vec<Option<Box<ChaCha8Rng>>>>>,
-    /// Those of the rare topics.
+    /// The streams of the rare topics.
     rare: BTreeMap<Label, Box<ChaCha8Rng>>,
 }
 
 impl Seeded {
-    /// The oracle of this seed.
+    /// Returns the source for this seed.
+    #[inline]
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self::keyed(seed, 0)
     }
 
+    #[inline]
     fn keyed(seed: u64, salt: u64) -> Self {
         let mut key = [0; 32];
         key[..8].copy_from_slice(&seed.to_le_bytes());
@@ -381,17 +422,18 @@ impl Seeded {
         }
     }
 
-    /// The oracle of the same seed that answers independently of this one.
+    /// Returns a source with the same seed whose streams are independent of this one's.
+    #[inline]
     fn salted(&self, salt: u64) -> Self {
         let (seed, old) = self.key.split_at(8);
         let mut words = [0; 16];
         words[..8].copy_from_slice(&old[..8]);
         words[8..].copy_from_slice(&salt.to_le_bytes());
-        let seed = u64::from_le_bytes(seed.try_into().expect("8 bytes"));
+        let seed = u64::from_le_bytes(seed.try_into().expect("the seed has 8 bytes"));
         Self::keyed(seed, xxhash_rust::xxh3::xxh3_64(&words) | 1)
     }
 
-    /// The next word of a label's stream.
+    /// Returns the next word of a label's stream.
     #[inline]
     #[doc(hidden)]
     pub fn word(&mut self, label: Label) -> u64 {
@@ -403,18 +445,19 @@ impl Seeded {
             usize::from(label.a),
             usize::from(label.b),
         ];
-        let made = self
+        let existing = self
             .streams
             .get_mut(topic)
             .and_then(|by_a| by_a.get_mut(a))
             .and_then(|by_b| by_b.get_mut(b));
-        match made {
+        match existing {
             Some(Some(stream)) => stream.next_u64(),
             _ => self.make(label).next_u64(),
         }
     }
 
     #[cold]
+    #[inline]
     fn make(&mut self, label: Label) -> &mut ChaCha8Rng {
         let stream = stream(self.key, label);
         let by_a = slot(&mut self.streams, label.topic as usize);
@@ -422,6 +465,7 @@ impl Seeded {
         slot(by_b, usize::from(label.b)).insert(stream)
     }
 
+    #[inline]
     fn rare_word(&mut self, label: Label) -> u64 {
         self.rare
             .entry(label)
@@ -430,12 +474,14 @@ impl Seeded {
     }
 }
 
+#[inline]
 fn stream(key: [u8; 32], label: Label) -> Box<ChaCha8Rng> {
     let mut stream = ChaCha8Rng::from_seed(key);
     stream.set_stream((label.topic as u64) << 32 | u64::from(label.a) << 16 | u64::from(label.b));
     Box::new(stream)
 }
 
+#[inline]
 fn slot<T: Default>(rows: &mut Vec<T>, index: usize) -> &mut T {
     if rows.len() <= index {
         rows.resize_with(index + 1, T::default);
@@ -444,17 +490,20 @@ fn slot<T: Default>(rows: &mut Vec<T>, index: usize) -> &mut T {
 }
 
 impl Choices for Seeded {
+    #[inline]
     fn draw(&mut self, label: Label, range: u64) -> u64 {
-        debug_assert!(range > 0, "{label:?} asks for a number below 0");
+        debug_assert!(range > 0, "{label:?} draws from an empty range");
         let word = self.word(label);
         u64::try_from((u128::from(word) * u128::from(range)) >> 64)
-            .expect("a number below a u64 is a u64")
+            .expect("the result is below `range`")
     }
 
+    #[inline]
     fn fork(&self) -> Box<dyn Choices> {
         Box::new(self.clone())
     }
 
+    #[inline]
     fn branch(&self, salt: u64) -> Box<dyn Choices> {
         Box::new(self.salted(salt))
     }
@@ -465,7 +514,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_do_not_disturb_each_other() {
+    fn draws_with_one_label_do_not_affect_another_label() {
         let (mut one, mut two) = (Seeded::new(7), Seeded::new(7));
         let [here, there] = [
             Label::link(Topic::Loss, 1, 2),
@@ -482,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fork_answers_the_same_and_a_branch_does_not() {
+    fn a_fork_makes_the_same_decisions_and_a_branch_does_not() {
         let label = Label::of(Topic::Think, 3);
         let mut seeded = Seeded::new(1);
         seeded.draw(label, 10);
@@ -499,17 +548,17 @@ mod tests {
     }
 
     #[test]
-    fn the_logarithm_is_exact_where_it_must_be_and_close_elsewhere() {
+    fn the_logarithm_is_exact_for_powers_of_two_and_close_elsewhere() {
         for bit in 0..64 {
             assert_eq!(minus_log2_q20(1 << bit), (64 - bit) << 20);
         }
-        // 2^64 / 3 and 2^64 * 0.9: log2 of 3 is 1.5849625, of 1 / 0.9 it is 0.1520031.
+        // log2(3) = 1.5849625 and log2(1 / 0.9) = 0.1520031.
         assert!(minus_log2_q20(u64::MAX / 3).abs_diff(1_661_953) < 8);
         assert!(minus_log2_q20(u64::MAX / 10 * 9).abs_diff(159_386) < 8);
     }
 
     #[test]
-    fn exponential_has_its_mean_and_its_bound() {
+    fn exponential_draws_have_the_requested_mean_and_respect_the_cap() {
         let choices: &mut dyn Choices = &mut Seeded::new(3);
         let (mean, max) = (Span::from_millis(1), Span::from_millis(50));
         let spans: Vec<u64> = (0..100_000)

@@ -1,58 +1,65 @@
-//! What no sync covers, by names that a person would use, so that what of it survives can be told:
-//! `log-00000002#7` is a sector that was written and not synced, `log-00000002#7+` the same of a
-//! write that is still under way, `log-00000002#length` the file's new length (`#length+`: of a
-//! truncation under way), and `log-00000002#create`, `#rename` and `#remove` are what was done to
-//! the name.
+//! Names for unsynced disk state, so that a reproducer can list the parts that survive a crash.
 //!
-//! What is under way and is to survive a power loss lands and survives. Two changes of one name by
-//! the same operation share their name here.
+//! | Name | Meaning |
+//! |---|---|
+//! | `log-00000002#7` | sector 7, written but not synced |
+//! | `log-00000002#7+` | sector 7, in a write that is still in flight |
+//! | `log-00000002#length` | the file's new length |
+//! | `log-00000002#length+` | a truncation that is still in flight |
+//! | `log-00000002#create`, `#rename`, `#remove` | a directory operation on this name |
+//!
+//! An in-flight operation that is listed as surviving a power loss both completes and becomes
+//! durable. Two directory operations of the same kind on the same file name are not distinguished.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use synod_port::files::FileName;
 
-/// One thing on a disk that may survive a death or not.
+/// A piece of unsynced disk state, which may or may not survive a crash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Loose {
-    /// The file, by the name that it has, or had last.
+    /// The file's current name, or its last name if it was removed.
     pub file: FileName,
-    /// What of it.
+    /// The unsynced part of the file.
     pub part: Part,
 }
 
-/// What of a file.
+/// An unsynced part of a file.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Part {
     /// A sector of a completed write.
     Sector(u32),
-    /// A sector of a write under way.
+    /// A sector of a write in flight.
     Landing(u32),
-    /// Its new length.
+    /// The file's new length.
     Length,
-    /// A truncation under way.
+    /// A truncation in flight.
     Resizing,
-    /// It got its name when it was made.
+    /// The creation of the file under this name.
     Create,
-    /// It got its name from a rename.
+    /// A rename of the file to this name.
     Rename,
-    /// It lost its name.
+    /// The removal of this name.
     Remove,
 }
 
 impl Part {
-    /// Whether this survives where that is to: what lands is unsynced next.
+    /// Returns whether this part survives if `listed` is to survive. An in-flight operation becomes
+    /// unsynced state when it completes, so listing the operation covers that state too.
+    #[inline]
     #[must_use]
-    pub fn survives_with(self, named: Self) -> bool {
-        match (self, named) {
+    pub fn survives_with(self, listed: Self) -> bool {
+        match (self, listed) {
             (Self::Sector(one), Self::Landing(other)) => one == other,
             (Self::Length, Self::Resizing) => true,
-            _ => self == named,
+            _ => self == listed,
         }
     }
 
-    /// The same where so many sectors count as one.
+    /// Replaces a sector index by the index of its block, for blocks of `sectors` sectors.
+    #[inline]
     #[must_use]
     pub const fn in_blocks_of(self, sectors: u32) -> Self {
         match self {
@@ -111,8 +118,8 @@ impl TryFrom<String> for Loose {
         };
         read().ok_or_else(|| {
             format!(
-                "`{text}` names nothing unsynced: write FILE#7 for a sector, FILE#7+ for one of a \
-                 write under way, or FILE#length, FILE#create, FILE#rename, FILE#remove"
+                "`{text}` is not a name of unsynced data: write FILE#7 for a sector, FILE#7+ for a \
+                 sector of a write in flight, or FILE#length, FILE#create, FILE#rename, FILE#remove"
             )
         })
     }
@@ -123,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_come_back() {
+    fn names_round_trip_and_malformed_names_are_rejected() {
         for text in [
             "log-00000002#7",
             "log-00000002#7+",

@@ -1,22 +1,25 @@
-//! Single decisions that do not follow the seed. Each hangs on what a person would name, and not on
-//! a number of events or draws: so it means the same after an edit of the plan or of the engine.
+//! Overrides: individual decisions that a scenario fixes instead of leaving them to the seed.
+//!
+//! An override names its target in protocol terms, such as the second `accept` from r1 to r2, and
+//! not by an event or draw number. It therefore keeps its meaning when the plan or the engine
+//! changes.
 
 use std::fmt;
 
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::Span;
 
-/// One decision that goes as it is told.
+/// A fixed outcome for one message or disk operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Override {
-    /// What the network does with a message.
+    /// Fixes how the network treats a message.
     Message(MessageName, Passage),
-    /// How a disk treats an operation.
+    /// Fixes how a disk treats an operation.
     Disk(OperationName, Treatment),
 }
 
 impl Override {
-    /// Whether both name the same thing, in the same words.
+    /// Returns whether both overrides have an identical target description.
     #[must_use]
     pub fn names_as(&self, other: &Self) -> bool {
         match (self, other) {
@@ -27,38 +30,40 @@ impl Override {
     }
 }
 
-/// A message, as a person would name it.
+/// Selects one message by its endpoints, kind and slot.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MessageName {
-    /// Who sends it.
+    /// The sender.
     pub from: Endpoint,
-    /// To whom.
+    /// The receiver.
     pub to: Endpoint,
-    /// Its kind, `accept` and the like; none: any.
+    /// The kind of message, such as `accept`. `None` matches any kind.
     pub kind: Option<String>,
-    /// The first slot that it is about; none: any.
+    /// The first slot that the message refers to. `None` matches any slot.
     pub slot: Option<u64>,
-    /// Which of all that are sent and fit, from 1.
+    /// The position among the matching messages in order of sending, from 1.
     pub nth: u32,
 }
 
-/// What the network does with a message. What is not said goes as the seed has it.
+/// The fixed outcome of a message. The seed decides the fields that are not set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Passage {
-    /// The weather and faults neither lose nor copy nor damage it.
+    /// Whether the message is exempt from loss, duplication and corruption by background and
+    /// targeted faults.
     pub intact: bool,
-    /// Whether it is lost.
+    /// Whether the message is lost.
     pub lost: Option<bool>,
-    /// How long it is under way. Cut and clogged links hold.
+    /// The message's latency. Partitions and clogged links still apply.
     pub delay: Option<Span>,
-    /// So much later a copy of it comes.
+    /// Duplicates the message, and delivers the copy this much later.
     pub copy_after: Option<Span>,
-    /// It is damaged, in the way of this number.
+    /// Corrupts the message. The number selects how.
     pub damage: Option<u32>,
 }
 
 impl Passage {
-    /// This, and where it says something, the other.
+    /// Merges two overrides. The fields that `other` sets take precedence.
+    #[inline]
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -71,41 +76,42 @@ impl Passage {
     }
 }
 
-/// A kind of disk operation that can be told how to go.
+/// A kind of disk operation that an override can target.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Operation {
-    /// A read, or the question for a length.
+    /// A read, or a query of a file's length.
     Read,
-    /// A write, or a truncation.
+    /// A write or a truncation.
     Write,
-    /// A sync of a file.
+    /// An fsync of a file.
     Sync,
-    /// A sync of the directory.
+    /// An fsync of the directory.
     SyncNames,
 }
 
-/// An operation of a disk, as a person would name it.
+/// Selects one disk operation by its replica and kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct OperationName {
-    /// Whose disk.
+    /// The replica that submits the operation.
     pub node: Node,
-    /// What it does.
+    /// The kind of operation.
     pub operation: Operation,
-    /// Which of all that are submitted, from 1.
+    /// The position among the matching operations in order of submission, from 1.
     pub nth: u32,
 }
 
-/// How a disk treats an operation. What is not said goes as the seed has it.
+/// The fixed outcome of a disk operation. The seed decides the fields that are not set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Treatment {
-    /// How long it takes. A stalled disk holds it longer.
+    /// The operation's latency. A stalled disk still delays it further.
     pub takes: Option<Span>,
-    /// Whether it fails.
+    /// Whether the operation fails.
     pub fails: Option<bool>,
 }
 
 impl Treatment {
-    /// This, and where it says something, the other.
+    /// Merges two overrides. The fields that `other` sets take precedence.
+    #[inline]
     #[must_use]
     pub fn and(self, other: Self) -> Self {
         Self {
@@ -116,7 +122,7 @@ impl Treatment {
 }
 
 impl Operation {
-    /// Its name in scenarios.
+    /// Returns the name used in scenario files.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -162,18 +168,18 @@ impl fmt::Display for Override {
     }
 }
 
-/// `1st`, `2nd`, `3rd`, ...
+/// Displays a number as an ordinal: `1st`, `2nd`, `3rd`, ...
 struct Nth(u32);
 
 impl fmt::Display for Nth {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let end = match (self.0 % 10, self.0 % 100 / 10) {
+        let suffix = match (self.0 % 10, self.0 % 100 / 10) {
             (1, tens) if tens != 1 => "st",
             (2, tens) if tens != 1 => "nd",
             (3, tens) if tens != 1 => "rd",
             _ => "th",
         };
-        write!(f, "{}{end}", self.0)
+        write!(f, "{}{suffix}", self.0)
     }
 }
 
@@ -183,7 +189,7 @@ mod tests {
     use synod_adapter::ids::Client;
 
     #[test]
-    fn overrides_are_named_as_a_person_would() {
+    fn an_override_displays_its_target_in_words() {
         let message = |kind: Option<&str>, slot, nth| {
             let name = MessageName {
                 from: Endpoint::Node(Node(0)),

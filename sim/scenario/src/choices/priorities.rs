@@ -1,22 +1,23 @@
-//! Priority schedules: delays by the priority of what is delayed, not by chance.
+//! A scheduler that assigns delays by priority instead of drawing them independently.
 //!
-//! What takes its time one after the other is a chain: the messages of a link, the syncs of a disk.
-//! So is a replica's timer: while it is the last of all it wakes the replica as late as the slowest
-//! message comes, as on a machine that has others to serve, and else on time.
-//! All chains are in an order, which is drawn. The first of them takes the least time that its
-//! distribution has, the last takes the most, and those between take their quantile; so whoever is
-//! last is late by more than elections take, where the weather allows that. At a few moments, which
-//! are drawn over the decisions of an episode, the chain that is just being asked about becomes the
-//! last of all. After an episode everything is drawn anew. When the fault phase is over, delays are
-//! as the seed has them.
+//! A *chain* is a sequence of delays: the messages of one link, the fsyncs of one disk, or the
+//! timer of one replica. The chains are put in a random order. The first gets the minimum of its
+//! latency distribution, the last gets the maximum, and the others get the quantile of their rank.
+//! If the distribution allows it, the last chain is therefore delayed for longer than an election
+//! takes. A timer is on time unless it is last. It is then late by the maximum message latency, as
+//! on an overloaded machine.
 //!
-//! So one decision hangs on all before it. Whatever is taken out of a run moves every later delay,
-//! and that it then ends otherwise does not show that it was needed.
+//! A run is divided into *episodes* of a random number of delay decisions, each with a new order.
+//! At a few random *change points* in an episode, the chain that is being decided moves to the end
+//! of the order. After the fault phase, delays are drawn from the seed as usual.
 //!
-//! It follows PCT (Burckhardt et al., ASPLOS 2010) and its form for messages (Ozkan et al., OOPSLA
-//! 2018), where a schedule of depth d has d - 1 such moments and finds each bug that takes d events
-//! in an order with a probability that is known. That bound is not claimed here: there one event
-//! waits for all of a higher priority, and here it waits for some time.
+//! Each delay thus depends on all earlier decisions. Removing a fault from the plan changes every
+//! later delay, so a different outcome does not show that the fault was necessary.
+//!
+//! This follows PCT (Burckhardt et al., ASPLOS 2010) and its variant for messages (Ozkan et al.,
+//! OOPSLA 2018). There, a schedule of depth d has d - 1 change points, and finds any bug with d
+//! ordering constraints with a known probability. That bound does not carry over: in PCT an event
+//! waits for all events of higher priority, and here it waits only for a bounded time.
 
 use std::collections::BTreeMap;
 
@@ -24,43 +25,47 @@ use synod_adapter::time::Span;
 
 use super::{Choices, Label, Seeded, Topic, WHOLE};
 
-/// Decisions of an episode.
+/// The range of an episode's length, in delay decisions.
 const EPISODE: (u64, u64) = (200, 6_000);
-/// How deep a schedule is at most, and at least 2: so many orders of two events it can force.
+/// The maximum depth of a schedule: the number of ordering constraints that it can force. The
+/// minimum is 2.
 const DEPTH_MAX: u64 = 5;
 
-/// An oracle that delays by priority, and answers everything else as the seed does.
+/// A source of decisions that assigns message, fsync and timer delays by priority. All other
+/// decisions come from the seed.
 #[derive(Clone)]
 pub struct Priorities {
     seeded: Seeded,
-    /// Chains that were asked about in this episode.
+    /// The chains that have had a decision in this episode.
     chains: BTreeMap<Label, Chain>,
-    /// Decisions that are left of the episode.
+    /// The number of decisions left in this episode.
     left: u64,
-    /// At which of them, counted from the end, a chain becomes the last; the next one at the end.
+    /// The remaining change points, as values of `left` in ascending order. The next one is last.
     moments: Vec<u64>,
-    /// Delays are as the seed has them.
+    /// Whether the fault phase is over, so that delays come from the seed.
     calm: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Chain {
-    /// Whoever has a higher one is later.
+    /// The sort key. A higher key means a longer delay.
     place: u64,
-    /// The share of the others that are sooner, of 2^64.
+    /// The fraction of the other chains that have a lower key, scaled to `u64::MAX`.
     late: u64,
 }
 
-/// Places that are drawn are below; those of chains that became the last are from here on.
+/// Random sort keys are below this value. Chains that a change point demotes get keys from here up.
 const LAST: u64 = 1 << 32;
 
 impl Priorities {
-    /// The oracle of this seed.
+    /// Returns the scheduler for this seed.
+    #[inline]
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self::of(Seeded::new(seed))
     }
 
+    #[inline]
     const fn of(seeded: Seeded) -> Self {
         Self {
             seeded,
@@ -71,7 +76,8 @@ impl Priorities {
         }
     }
 
-    /// How late the chain is, of 2^64.
+    /// Counts one decision, and returns the chain's delay quantile, scaled to `u64::MAX`.
+    #[inline]
     fn lateness(&mut self, label: Label) -> u64 {
         if self.left == 0 {
             self.begins();
@@ -82,66 +88,79 @@ impl Priorities {
             let last = self.chains.values().map(|chain| chain.place).max();
             self.places(label, last.map_or(LAST, |last| last.max(LAST) + 1));
         } else if !self.chains.contains_key(&label) {
-            let place = self.seeded.draw(Label::of(Topic::Priority, 0), LAST);
-            self.places(label, place);
+            let key = self.seeded.draw(Label::of(Topic::Priority, 0), LAST);
+            self.places(label, key);
         }
         self.chains[&label].late
     }
 
+    #[inline]
     fn begins(&mut self) {
         let label = Label::of(Topic::Priority, 1);
         let mut draw = |range| self.seeded.draw(label, range);
         self.left = EPISODE.0 + draw(EPISODE.1 - EPISODE.0);
-        let moments = 1 + draw(DEPTH_MAX - 1);
-        self.moments = (0..moments).map(|_| draw(self.left)).collect();
+        let change_points = 1 + draw(DEPTH_MAX - 1);
+        self.moments = (0..change_points).map(|_| draw(self.left)).collect();
         self.moments.sort_unstable();
         self.moments.dedup();
         self.chains.clear();
     }
 
-    /// A chain gets this place, and all others theirs beside it.
-    fn places(&mut self, label: Label, place: u64) {
-        self.chains.insert(label, Chain { place, late: 0 });
+    /// Sets a chain's sort key, and recomputes the quantiles of all chains.
+    #[inline]
+    fn places(&mut self, label: Label, key: u64) {
+        self.chains.insert(
+            label,
+            Chain {
+                place: key,
+                late: 0,
+            },
+        );
         let mut order: Vec<u64> = self.chains.values().map(|chain| chain.place).collect();
         order.sort_unstable();
         let others = (order.len() as u128 - 1).max(1);
         for chain in self.chains.values_mut() {
-            let sooner = order.partition_point(|place| *place < chain.place) as u128;
+            let sooner = order.partition_point(|key| *key < chain.place) as u128;
             chain.late = u64::try_from(u128::from(u64::MAX) * sooner / others)
-                .expect("a share of a u64 is a u64");
+                .expect("the fraction is at most 1");
         }
     }
 }
 
 impl Choices for Priorities {
+    #[inline]
     fn draw(&mut self, label: Label, range: u64) -> u64 {
         match label.topic {
             Topic::Latency | Topic::DiskSync if !self.calm => {
                 let late = self.lateness(label);
                 let word = if range == WHOLE { !late } else { late };
                 u64::try_from((u128::from(word) * u128::from(range)) >> 64)
-                    .expect("a number below a u64 is a u64")
+                    .expect("the result is below `range`")
             }
             _ => self.seeded.draw(label, range),
         }
     }
 
-    fn oversleeps(&mut self, node: u16, most: Span) -> Span {
+    #[inline]
+    fn oversleeps(&mut self, node: u16, max: Span) -> Span {
         if !self.calm && self.lateness(Label::of(Topic::Timer, node)) == u64::MAX {
-            most
+            max
         } else {
             Span(0)
         }
     }
 
+    #[inline]
     fn calm(&mut self) {
         self.calm = true;
     }
 
+    #[inline]
     fn fork(&self) -> Box<dyn Choices> {
         Box::new(self.clone())
     }
 
+    #[inline]
     fn branch(&self, salt: u64) -> Box<dyn Choices> {
         Box::new(Self {
             calm: self.calm,
@@ -163,24 +182,24 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_keeps_its_place_but_for_a_few_moments() {
+    fn a_chain_changes_its_rank_only_at_change_points() {
         for seed in 0..50 {
-            let mut oracle = Priorities::new(seed);
+            let mut scheduler = Priorities::new(seed);
             let mut late = vec![0; usize::from(LINKS)];
             let (mut changes, mut last) = (0, BTreeSet::new());
-            // All are asked about before the first moment that counts.
+            // Register every chain before counting change points.
             for at in 0..LINKS {
-                oracle.lateness(link(at));
+                scheduler.lateness(link(at));
             }
             for decision in 0.. {
-                if oracle.left == 0 {
+                if scheduler.left == 0 {
                     break;
                 }
                 let at = decision % LINKS;
-                let before = oracle.moments.len();
-                late[usize::from(at)] = oracle.lateness(link(at));
-                if oracle.moments.len() < before {
-                    assert_eq!(late[usize::from(at)], u64::MAX, "it is the last of all");
+                let before = scheduler.moments.len();
+                late[usize::from(at)] = scheduler.lateness(link(at));
+                if scheduler.moments.len() < before {
+                    assert_eq!(late[usize::from(at)], u64::MAX, "a demoted chain is last");
                     changes += 1;
                 }
                 last.extend((late[usize::from(at)] == u64::MAX).then_some(at));
@@ -194,16 +213,16 @@ mod tests {
     }
 
     #[test]
-    fn the_first_takes_the_least_and_the_last_the_most_that_the_weather_allows() {
+    fn the_first_chain_gets_the_minimum_delay_and_the_last_the_maximum() {
         let (mean, max) = (Span::from_millis(2), Span::from_millis(400));
         let (mut exponential, mut uniform) = (Vec::new(), Vec::new());
         for seed in 0..20 {
-            let oracle: &mut dyn Choices = &mut Priorities::new(seed);
+            let scheduler: &mut dyn Choices = &mut Priorities::new(seed);
             for at in (0..LINKS).chain(0..LINKS) {
-                exponential.push(oracle.exponential(link(at), mean, max));
+                exponential.push(scheduler.exponential(link(at), mean, max));
             }
             for at in 0..LINKS {
-                uniform.push(oracle.between(link(at), 10, 20));
+                uniform.push(scheduler.between(link(at), 10, 20));
             }
         }
         exponential.sort_unstable();
@@ -213,31 +232,31 @@ mod tests {
     }
 
     #[test]
-    fn a_timer_is_late_while_it_is_the_last_of_all() {
-        let most = Span::from_millis(400);
+    fn a_timer_is_late_only_while_it_has_the_lowest_priority() {
+        let max = Span::from_millis(400);
         let mut late = 0;
         for seed in 0..50 {
-            let mut oracle = Priorities::new(seed);
+            let mut scheduler = Priorities::new(seed);
             for at in 0..LINKS {
-                oracle.lateness(link(at));
+                scheduler.lateness(link(at));
             }
-            oracle.oversleeps(1, most);
+            scheduler.oversleeps(1, max);
             let timer = Label::of(Topic::Timer, 1);
-            while oracle.left > 0 {
-                let overslept = oracle.oversleeps(1, most);
-                let is_last = oracle.chains[&timer].late == u64::MAX;
-                assert_eq!(overslept, if is_last { most } else { Span(0) });
+            while scheduler.left > 0 {
+                let overslept = scheduler.oversleeps(1, max);
+                let is_last = scheduler.chains[&timer].late == u64::MAX;
+                assert_eq!(overslept, if is_last { max } else { Span(0) });
                 late += u64::from(is_last);
             }
-            oracle.calm();
-            assert_eq!(oracle.oversleeps(1, most), Span(0));
+            scheduler.calm();
+            assert_eq!(scheduler.oversleeps(1, max), Span(0));
         }
         assert!(late > 1000, "{late}");
-        assert_eq!(Seeded::new(1).oversleeps(1, most), Span(0));
+        assert_eq!(Seeded::new(1).oversleeps(1, max), Span(0));
     }
 
     #[test]
-    fn everything_else_is_as_the_seed_has_it() {
+    fn other_decisions_come_from_the_seed() {
         let (mut one, mut other) = (Priorities::new(7), Seeded::new(7));
         for at in 0..100 {
             one.draw(link(at % LINKS), 1000);
@@ -245,17 +264,17 @@ mod tests {
             assert_eq!(one.draw(label, 1000), other.draw(label, 1000));
         }
         let (mut copy, mut branch) = (one.fork(), one.branch(1));
-        let asked = |oracle: &mut dyn Choices| {
-            let drawn = (0..1000).map(|at| oracle.draw(link(at % LINKS), u64::MAX));
+        let draws = |scheduler: &mut dyn Choices| {
+            let drawn = (0..1000).map(|at| scheduler.draw(link(at % LINKS), u64::MAX));
             drawn.collect::<Vec<_>>()
         };
-        let went_on = asked(&mut one);
-        assert_eq!(asked(&mut *copy), went_on);
-        assert_ne!(asked(&mut *branch), went_on);
+        let original = draws(&mut one);
+        assert_eq!(draws(&mut *copy), original);
+        assert_ne!(draws(&mut *branch), original);
         one.calm();
-        assert_eq!(asked(&mut *one.branch(1)), asked(&mut *other.branch(1)));
+        assert_eq!(draws(&mut *one.branch(1)), draws(&mut *other.branch(1)));
         let (mut one, mut other) = (Priorities::new(7), Seeded::new(7));
         one.calm();
-        assert_eq!(asked(&mut one), asked(&mut other));
+        assert_eq!(draws(&mut one), draws(&mut other));
     }
 }

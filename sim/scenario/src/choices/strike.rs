@@ -1,6 +1,7 @@
-//! Where a run is struck at one boundary: between two things that a replica asks for. A strike is
-//! named by the event, the replica and what it got to do in that event's step, so a run that was
-//! struck comes out again in a straight line.
+//! Crash points: a crash or an I/O error that is injected between two outputs of one step.
+//!
+//! A crash point is identified by the event, the replica and the number of outputs performed. A
+//! failure that `crash-points` finds in a fork can therefore be replayed from the start of the run.
 
 use std::fmt;
 
@@ -8,41 +9,42 @@ use serde::{Deserialize, Serialize};
 
 use crate::choices::loose::Loose;
 
-/// A replica's step is cut short, and what follows is told in full.
+/// A fault that is injected at an exact point in a step, with its outcome on the disk.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Strike {
-    /// Events that are handled before.
+    /// The number of events that are handled before the affected step.
     pub event: u64,
-    /// The replica that is stepped in the next event, from 1.
+    /// The replica that handles the next event, numbered from 1.
     pub replica: u8,
-    /// What it asks for in that step and gets: so many, in order.
+    /// The number of the step's outputs that are performed before the fault.
     pub after: u32,
-    /// What strikes it then.
+    /// The kind of fault.
     pub by: Blow,
-    /// What of its disk survives, of all that no sync covers; of what fails, what lands.
+    /// The replica's unsynced state that survives the crash. For an I/O error, the parts of the
+    /// failed operation that take effect.
     #[serde(default)]
     pub keep: Vec<Loose>,
 }
 
-/// What strikes a replica.
+/// The kind of fault at a crash point.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Blow {
-    /// Its process is killed.
+    /// The replica's process is killed.
     Kill,
-    /// It loses its power.
+    /// The replica loses power.
     PowerLoss,
-    /// All lose their power, and what the others had not synced is gone.
+    /// All replicas lose power, and the other replicas lose all their unsynced state.
     Outage,
-    /// All lose their power, and what the others had not synced is all on their media.
+    /// All replicas lose power, and the other replicas keep all their unsynced state.
     OutageKeptElsewhere,
-    /// Nobody dies: the next thing that it asks for is an operation of its disk, and fails.
+    /// No crash. The replica's next output is a disk operation, and it fails.
     Failure,
 }
 
 impl Blow {
-    /// All of them, the deaths first.
+    /// All kinds, the crashes first.
     pub const ALL: [Self; 5] = [
         Self::Kill,
         Self::PowerLoss,
@@ -51,7 +53,7 @@ impl Blow {
         Self::Failure,
     ];
 
-    /// Its name in reproducers and reports.
+    /// Returns the name used in reproducers and reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -79,6 +81,6 @@ impl fmt::Display for Strike {
             return Ok(());
         }
         let names: Vec<String> = keep.iter().map(ToString::to_string).collect();
-        write!(f, ", of the unsynced survives {}", names.join(", "))
+        write!(f, ", surviving unsynced data: {}", names.join(", "))
     }
 }
