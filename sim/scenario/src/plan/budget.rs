@@ -1,9 +1,11 @@
-//! The redundancy budget: which replicas may ever lose what they made durable. A replica that finds its log
-//! damaged counts for no quorum, if not for good then until others have repaired it. So of `n` replicas at
-//! most (n - 1) / 2 may be victims of damage or of a lost disk, whatever the seed, and the core that is
-//! healed holds none of them: a majority is left that can make progress.
+//! The corruption budget: which replicas may lose durable data.
 //!
-//! Everything else that a nemesis does is over when the core is healed and costs no budget.
+//! A replica with a corrupt log stays out of quorums until its peers have repaired it, or forever.
+//! So at most (n - 1) / 2 of n replicas, the *victims*, may suffer corruption or disk loss. The
+//! *core*, which is healed after the fault phase, contains no victim. A majority can therefore
+//! always make progress.
+//!
+//! All other faults end when the core is healed, and need no budget.
 
 use synod_adapter::ids::Node;
 
@@ -13,18 +15,21 @@ use crate::model::Scenario;
 use crate::plan::dice::{Dice, Place};
 use crate::select::Select;
 
-/// What may be damaged, and what is healed.
+/// The replicas that may lose data, and the replicas that are healed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Budget {
-    /// Replicas whose disks may be damaged or lost, in order.
+    /// The replicas whose disks may be corrupted or lost, in ascending order.
     pub victims: Vec<Node>,
-    /// Replicas that are healed, in order: a majority, and no victim.
+    /// The replicas that are healed, in ascending order. They are a majority, and under a budget
+    /// include no victim.
     pub core: Vec<Node>,
 }
 
 impl Budget {
-    /// Draws both. Without a budget everybody is a victim. Otherwise the victims do not depend on
-    /// the core that is asked for, as long as it is a majority.
+    /// Draws the victims and the core.
+    ///
+    /// With [`DamageBudget::None`], every replica is a victim. Otherwise the victims are drawn
+    /// first, from their own stream, and the core is drawn from the other replicas.
     #[must_use]
     pub fn draw(scenario: &Scenario, replicas: u8, allowed: DamageBudget, dice: &mut Dice) -> Self {
         let nodes: Vec<Node> = (0..replicas).map(Node).collect();
@@ -46,8 +51,8 @@ impl Budget {
             };
         }
         let named = named_victims(scenario);
-        let damaged = scenario.faults().any(|fault| fault.damages());
-        let spare = if damaged {
+        let corrupts = scenario.faults().any(|fault| fault.damages());
+        let victim_count = if corrupts {
             nodes
                 .len()
                 .saturating_sub(size)
@@ -63,20 +68,20 @@ impl Budget {
         let mut victims: Vec<Node> = named
             .into_iter()
             .filter(|node| nodes.contains(node) && !fixed.contains(node))
-            .take(spare)
+            .take(victim_count)
             .collect();
         victims.extend(
             dice.at(Place::Victims, 0)
-                .some(&others, spare - victims.len()),
+                .some(&others, victim_count - victims.len()),
         );
         victims.sort_unstable();
-        let sound: Vec<Node> = nodes
+        let intact: Vec<Node> = nodes
             .iter()
             .copied()
             .filter(|node| !victims.contains(node))
             .collect();
         let core = if fixed.is_empty() {
-            dice.at(Place::Core, 0).some(&sound, size)
+            dice.at(Place::Core, 0).some(&intact, size)
         } else {
             fixed
         };
@@ -84,7 +89,7 @@ impl Budget {
     }
 }
 
-/// The replicas that bit rot names.
+/// Returns the replicas that the scenario's corruption and disk loss faults name explicitly.
 fn named_victims(scenario: &Scenario) -> Vec<Node> {
     let mut named = Vec::new();
     for fault in scenario.faults().filter(|fault| fault.damages()) {
@@ -107,17 +112,17 @@ mod tests {
     use crate::load::parse;
     use crate::test_names::names;
 
-    fn scenario(replicas: &str, core: &str, rot: &str) -> Scenario {
+    fn scenario(replicas: &str, core: &str, fault: &str) -> Scenario {
         let text = format!(
             "format = 1\ntitle = \"t\"\nwhy = \"w\"\n[cluster]\nreplicas = \
              {replicas}\n[workload]\n[heal]\nat = \"30s\"\ncore = {core}\n[nemesis]\nevery = \
-             \"1s\"\n[[nemesis.fault]]\n{rot}\n"
+             \"1s\"\n[[nemesis.fault]]\n{fault}\n"
         );
         parse("t", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"))
     }
 
     #[test]
-    fn without_rot_nobody_is_a_victim() {
+    fn without_corruption_faults_there_are_no_victims() {
         let budget = Budget::draw(
             &scenario("5", "\"majority\"", "kill = 1"),
             5,
@@ -129,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_budget_everybody_is_a_victim() {
+    fn without_a_budget_every_replica_is_a_victim() {
         let text = scenario("3", "\"majority\"", "bit-rot = 1");
         let budget = Budget::draw(&text, 3, DamageBudget::None, &mut Dice::new(1));
         assert_eq!((budget.victims.len(), budget.core.len()), (3, 2));
@@ -160,7 +165,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_majority_is_sound_and_healed(
+        fn the_core_is_a_majority_without_victims(
             replicas in 3..=9u8,
             seed: u64,
             count in "(1|2|\"1\\.\\.all\")",
@@ -173,8 +178,8 @@ mod tests {
             let budget = Budget::draw(&scenario, replicas, DamageBudget::Survivable, &mut Dice::new(seed));
             prop_assert!(budget.victims.len() <= usize::from(replicas - 1) / 2);
             prop_assert!(budget.core.len() > usize::from(replicas) / 2);
-            let sound = |node: &Node| !budget.victims.contains(node) && node.0 < replicas;
-            prop_assert!(budget.core.iter().all(sound));
+            let intact = |node: &Node| !budget.victims.contains(node) && node.0 < replicas;
+            prop_assert!(budget.core.iter().all(intact));
         }
     }
 }

@@ -1,5 +1,10 @@
-//! The draws of a plan. Each place of a scenario has a stream of its own, so that a change in one
-//! part of a scenario does not reshuffle the others.
+//! The random number generator that expands a scenario into a plan.
+//!
+//! Each scenario key has its own stream, so editing one key does not change the values drawn for
+//! the others.
+//!
+//! A scenario with `swarm = true` uses swarm testing. Each seed then omits a random subset of the
+//! faults and operations, and draws many settings at the ends of their ranges.
 
 use synod_adapter::time::Span;
 
@@ -8,10 +13,16 @@ use crate::plan::Distribution;
 use crate::units::Unit;
 use crate::value::{Bounds, Choice, Ranged, Shape};
 
-/// A place that draws. The numbers are part of what a seed means: never renumber them.
+/// Identifies the random stream of a scenario key.
+///
+/// The numbers determine the plan of every seed, so never change them. Some streams are subdivided
+/// by the `ordinal` of [`Dice::at`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u16)]
-#[expect(missing_docs, reason = "each is the key of the same name")]
+#[expect(
+    missing_docs,
+    reason = "most variants are named after their scenario key"
+)]
 pub enum Place {
     Replicas = 0,
     ElectionTimeout = 1,
@@ -51,13 +62,13 @@ pub enum Place {
     AtLeast = 35,
     EndTime = 36,
     Victims = 37,
-    /// When a step runs; `b` is its number.
+    /// The timing of a step. The ordinal is the step's number.
     StepTime = 38,
-    /// What a step does; `b` is its number.
+    /// The parameters of a step's action. The ordinal is the step's number.
     StepFault = 39,
-    /// Between faults of the nemesis.
+    /// The interval between the faults of the nemesis.
     Every = 40,
-    /// Which fault of the nemesis, how long and on whom; `b` is its place.
+    /// The kind, duration and targets of a nemesis fault. The ordinal is its position in time.
     NemesisFault = 41,
     ValueSize = 42,
     Others = 43,
@@ -65,13 +76,13 @@ pub enum Place {
     FirstAnswerWithin = 60,
     Sticky = 61,
     Hot = 62,
-    /// What a swarm leaves out; `b` is the fault's place in the file.
+    /// Whether swarm testing omits a fault. The ordinal is the fault's position in the file.
     Swarm = 63,
-    /// Which operations a swarm leaves out; `b` is the kind.
+    /// Whether swarm testing omits a kind of operation. The ordinal is the kind.
     SwarmMix = 64,
     Strategy = 65,
     Snapshot = 66,
-    /// A setting of the engine's own; `b` is its place among them.
+    /// An engine-specific option. The ordinal is its position among the scenario's options.
     Own = 67,
     Block = 68,
     Scrub = 69,
@@ -80,13 +91,16 @@ pub enum Place {
     SnapshotBytes = 72,
     SegmentAfterRestart = 73,
     Reserve = 74,
-    /// Which kinds of messages a swarm leaves out; `b` is the fault's place in the file.
+    /// The kinds of message that swarm testing keeps for a fault. The ordinal is the fault's
+    /// position in the file.
     SwarmKinds = 75,
 }
 
 impl Place {
-    /// A setting of a swarm, which is drawn at an end of its range half of the time: what a cluster,
-    /// its network and disks are like, and how its clients ask, but neither how much nor when.
+    /// Returns whether swarm testing draws this key at an end of its range half of the time.
+    ///
+    /// This applies to settings of the cluster, network, disks and clients, but not to the amount
+    /// of work or the timing of the run.
     const fn is_of_swarm(self) -> bool {
         let number = self as u16;
         let setting = Self::Heartbeat as u16 <= number && number <= Self::Abandon as u16;
@@ -106,14 +120,14 @@ impl Place {
     }
 }
 
-/// The oracle of a plan.
+/// The random number generator for one plan.
 pub struct Dice {
     choices: Seeded,
     swarm: bool,
 }
 
 impl Dice {
-    /// The oracle of this seed.
+    /// Returns the generator for this seed, with swarm testing off.
     #[must_use]
     pub fn new(seed: u64) -> Self {
         Self {
@@ -122,25 +136,26 @@ impl Dice {
         }
     }
 
-    /// The same, for a swarm or not.
+    /// Turns swarm testing on or off.
     #[must_use]
     pub const fn of_swarm(mut self, swarm: bool) -> Self {
         self.swarm = swarm;
         self
     }
 
-    /// Whether a swarm leaves out a part of its scenario, which it does with these odds in four.
-    pub fn leaves_out(&mut self, place: Place, ordinal: usize, odds: i64) -> bool {
-        self.swarm && self.at(place, ordinal).between(0, 3) < odds
+    /// Returns whether to omit a part of the scenario: with probability `quarters` / 4 under swarm
+    /// testing, and otherwise never.
+    pub fn leaves_out(&mut self, place: Place, ordinal: usize, quarters: i64) -> bool {
+        self.swarm && self.at(place, ordinal).between(0, 3) < quarters
     }
 
-    /// Whether a swarm leaves out parts of its scenario.
+    /// Returns whether swarm testing is on.
     #[must_use]
     pub const fn is_of_swarm(&self) -> bool {
         self.swarm
     }
 
-    /// What draws at a place. `ordinal` tells the place's parts apart.
+    /// Returns the stream of a scenario key. `ordinal` distinguishes repeated uses of the key.
     pub fn at(&mut self, place: Place, ordinal: usize) -> Die<'_> {
         let label = Label::link(
             Topic::Plan,
@@ -155,21 +170,21 @@ impl Dice {
     }
 }
 
-/// Draws at one place.
+/// One random stream of a [`Dice`].
 pub struct Die<'a> {
     choices: &'a mut dyn Choices,
     label: Label,
-    /// Ends of ranges are drawn half of the time.
+    /// Whether to draw an end of a range half of the time.
     ends: bool,
 }
 
 impl Die<'_> {
-    /// An index below `length`, which is at least 1.
+    /// Draws an index in `0..length`. `length` must be at least 1.
     pub fn index(&mut self, length: usize) -> usize {
         self.choices.pick(self.label, length)
     }
 
-    /// A number in `low..=high`.
+    /// Draws a number in `low..=high`.
     pub fn between(&mut self, low: i64, high: i64) -> i64 {
         let drawn = self
             .choices
@@ -177,9 +192,10 @@ impl Die<'_> {
         low.saturating_add_unsigned(drawn)
     }
 
-    /// One of these, if there are any; draws nothing where there is no choice.
-    pub fn one<'t, T>(&mut self, of: &'t [T]) -> Option<&'t T> {
-        match of {
+    /// Picks an element, or returns `None` if there is none. Consumes no randomness unless there
+    /// are at least two.
+    pub fn one<'t, T>(&mut self, options: &'t [T]) -> Option<&'t T> {
+        match options {
             [] => None,
             [only] => Some(only),
             several => several.get(self.index(several.len())),
@@ -190,7 +206,8 @@ impl Die<'_> {
         self.one(options).copied().unwrap_or_default()
     }
 
-    /// A value of its range. Quantities come in round figures, so that a person can read a plan.
+    /// Draws a value from a range. Quantities with a unit are round numbers, to keep plans
+    /// readable.
     pub fn value<U: Unit>(&mut self, ranged: &Ranged<U>) -> i64 {
         let (low, high) = self.one_of(ranged.options());
         let grain = if U::BARE { 1 } else { grain(low, high) };
@@ -208,35 +225,37 @@ impl Die<'_> {
         }
     }
 
-    /// A value of its range that is never negative.
+    /// Draws a value from a range, and clamps a negative value to 0.
     pub fn natural<U: Unit>(&mut self, ranged: &Ranged<U>) -> u64 {
         u64::try_from(self.value(ranged)).unwrap_or(0)
     }
 
-    /// A time of its range.
+    /// Draws a duration from a range.
     pub fn span<U: Unit>(&mut self, ranged: &Ranged<U>) -> Span {
         Span(self.natural(ranged))
     }
 
-    /// A whole multiple of `unit` in a range of such multiples.
+    /// Draws a multiple of `unit` from a range whose ends are such multiples.
     pub fn multiple<U: Unit>(&mut self, ranged: &Ranged<U>, unit: i64) -> i64 {
         let (low, high) = self.one_of(ranged.options());
         self.within(low / unit, high / unit) * unit
     }
 
-    /// One of the ranges.
+    /// Picks one of the alternative ranges, and returns its ends.
     pub fn bounds(&mut self, bounds: &Bounds) -> (Span, Span) {
         let (low, high) = self.one_of(&bounds.0);
         (Span(low.unsigned_abs()), Span(high.unsigned_abs()))
     }
 
-    /// One of the words.
+    /// Picks one of the alternative values.
     pub fn word<T: Clone>(&mut self, choice: &Choice<T>) -> T {
-        let word = self.one(&choice.0).expect("a choice is of some word");
+        let word = self
+            .one(&choice.0)
+            .expect("a choice has at least one alternative");
         word.clone()
     }
 
-    /// A distribution with its parameters drawn.
+    /// Draws the parameters of a distribution.
     pub fn distribution(&mut self, shape: &Shape) -> Distribution {
         match shape {
             Shape::Constant(value) => Distribution::Constant(self.span(value)),
@@ -248,7 +267,7 @@ impl Die<'_> {
         }
     }
 
-    /// All of these in another order.
+    /// Returns a random permutation of the elements.
     pub fn shuffled<T: Clone>(&mut self, from: &[T]) -> Vec<T> {
         let mut order = from.to_vec();
         for at in (1..order.len()).rev() {
@@ -257,7 +276,7 @@ impl Die<'_> {
         order
     }
 
-    /// So many of these, in their order.
+    /// Picks up to `count` distinct elements, and returns them sorted.
     pub fn some<T: Clone + Ord>(&mut self, from: &[T], count: usize) -> Vec<T> {
         let mut left = from.to_vec();
         let mut taken: Vec<T> = (0..count.min(from.len()))
@@ -268,8 +287,8 @@ impl Die<'_> {
     }
 }
 
-/// The largest power of ten that divides both ends and leaves a thousand values or more between
-/// them; 1 where none does.
+/// Returns the largest power of ten that divides both ends and leaves at least 1,000 steps between
+/// them, or 1 if there is none.
 fn grain(low: i64, high: i64) -> i64 {
     let mut grain: i64 = 1;
     while high.abs_diff(low) / 1_000 >= 10 * grain.unsigned_abs()
@@ -315,7 +334,7 @@ mod tests {
     }
 
     #[test]
-    fn both_ends_are_drawn() {
+    fn both_ends_of_a_range_can_be_drawn() {
         let mut dice = Dice::new(1);
         let drawn: Vec<i64> = (0..200)
             .map(|place| {

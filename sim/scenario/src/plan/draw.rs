@@ -1,5 +1,5 @@
-//! From a scenario and a seed to a plan: every range and pick is decided here, and every value that
-//! a scenario leaves out gets its default here.
+//! Expands a scenario and a seed into a plan: resolves every range and pick, and fills in the
+//! defaults of omitted keys.
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::settings::Knobs;
@@ -12,7 +12,7 @@ use crate::check::{ELECTION, EVENTS, HEARTBEAT, SEGMENT_UNIT};
 use crate::choices::CERTAIN;
 use crate::fault::Outside;
 use crate::form::{Maybe, MixForm, WorkloadForm};
-use crate::model::{Condition, Expect, Scenario, Verb as Asked, When as Moment};
+use crate::model::{Condition, Expect, Scenario, Verb as ScenarioVerb, When as ScenarioWhen};
 use crate::plan::budget::Budget;
 use crate::plan::dice::{Dice, Die, Place};
 use crate::plan::entries::{self, EntryDraw};
@@ -25,14 +25,13 @@ use crate::units::{Count, Size, Unit};
 use crate::value::{Choice, PerReplica, Ranged, Shape};
 use crate::verbs::HealWhat;
 
-/// The plan that this seed draws from a scenario. The same scenario and seed give the same plan, on
-/// every machine.
+/// Returns the plan of a scenario for this seed. The result is the same on every machine.
 #[must_use]
 pub fn draw(scenario: &Scenario, seed: u64) -> Plan {
     draw_with_nemesis_entries(scenario, seed).0
 }
 
-/// The entries of the scenario file that the faults of this seed's plan are drawn from.
+/// Returns the scenario entry from which each fault of this seed's plan is drawn.
 pub fn entry_draws(scenario: &Scenario, seed: u64) -> Vec<EntryDraw> {
     entries::draws(scenario, &draw_with_nemesis_entries(scenario, seed).1)
 }
@@ -105,7 +104,7 @@ fn draw_with_nemesis_entries(scenario: &Scenario, seed: u64) -> (Plan, Vec<(Faul
     (plan, entries)
 }
 
-/// The value of a key, or its default.
+/// Draws the value of a key, or returns `default` if the scenario omits the key.
 fn natural<U: Unit>(value: &Maybe<Ranged<U>>, place: Place, default: u64, dice: &mut Dice) -> u64 {
     value
         .as_ref()
@@ -113,7 +112,8 @@ fn natural<U: Unit>(value: &Maybe<Ranged<U>>, place: Place, default: u64, dice: 
 }
 
 fn small<U: Unit>(value: &Maybe<Ranged<U>>, place: Place, default: u32, dice: &mut Dice) -> u32 {
-    u32::try_from(natural(value, place, u64::from(default), dice)).expect("a checked number fits")
+    u32::try_from(natural(value, place, u64::from(default), dice))
+        .expect("a validated value fits in a u32")
 }
 
 fn word<T: Clone + Default>(value: &Maybe<Choice<T>>, place: Place, dice: &mut Dice) -> T {
@@ -140,18 +140,18 @@ fn shape(
 fn knobs(scenario: &Scenario, dice: &mut Dice) -> Knobs {
     let (engine, cluster) = (&scenario.engine, &scenario.cluster);
     let mut defaults = Knobs::default();
-    // Reproducers of before there were snapshots do not say that none is taken.
+    // A reproducer omits `snapshot` when snapshots are off.
     if scenario.repro.is_some() {
         defaults.snapshot = 0;
     }
-    let standing = (
+    let default_timeout = (
         Span(ELECTION.0.unsigned_abs()),
         Span(ELECTION.1.unsigned_abs()),
     );
     let election_timeout = cluster
         .election_timeout
         .as_ref()
-        .map_or(standing, |bounds| {
+        .map_or(default_timeout, |bounds| {
             dice.at(Place::ElectionTimeout, 0).bounds(bounds.get_ref())
         });
     let heartbeat = span(
@@ -164,7 +164,7 @@ fn knobs(scenario: &Scenario, dice: &mut Dice) -> Knobs {
         let bytes = value.as_ref().map_or(i64::from(default), |value| {
             dice.at(place, 0).multiple(value.get_ref(), SEGMENT_UNIT)
         });
-        u32::try_from(bytes).expect("a checked segment fits")
+        u32::try_from(bytes).expect("a validated segment size fits in a u32")
     };
     let segment = blocks(&engine.segment, Place::Segment, defaults.segment);
     let segment_after_restart = blocks(
@@ -211,7 +211,7 @@ fn knobs(scenario: &Scenario, dice: &mut Dice) -> Knobs {
     }
 }
 
-/// Quiet unless a scenario says otherwise.
+/// Draws the network settings. By default there are no background faults.
 fn network(scenario: &Scenario, dice: &mut Dice) -> Network {
     let form = &scenario.network;
     Network {
@@ -262,12 +262,12 @@ fn disk(scenario: &Scenario, dice: &mut Dice) -> Disk {
 }
 
 fn clocks(scenario: &Scenario, replicas: u8, dice: &mut Dice) -> Vec<Clock> {
-    let mut of = |node: usize| Clock {
+    let mut clock = |node: usize| Clock {
         drift: i32::try_from(each(&scenario.clock.drift, Place::Drift, node, dice))
-            .expect("a drift is bounded by its unit"),
+            .expect("a validated drift fits in an i32"),
         offset: each(&scenario.clock.offset, Place::Offset, node, dice),
     };
-    (0..usize::from(replicas)).map(&mut of).collect()
+    (0..usize::from(replicas)).map(&mut clock).collect()
 }
 
 fn each<U: Unit>(value: &Maybe<PerReplica<U>>, place: Place, node: usize, dice: &mut Dice) -> i64 {
@@ -279,17 +279,28 @@ fn each<U: Unit>(value: &Maybe<PerReplica<U>>, place: Place, node: usize, dice: 
     }
 }
 
-/// What clients do; nobody and nothing without a `[workload]`, but its patience also holds for the
-/// clients of a script.
+/// Draws the workload. Without a `[workload]` table there are no workload clients, but the default
+/// timeouts still apply to scripted clients.
 fn workload(scenario: &Scenario, heal: Instant, dice: &mut Dice) -> Workload {
-    let nothing = WorkloadForm::default();
+    let empty = WorkloadForm::default();
     let form = scenario.workload.as_ref();
-    let (form, standing) = form.map_or((&nothing, (0, 0)), |form| (form, (4, 400)));
-    let clients = u16::try_from(natural(&form.clients, Place::Clients, standing.0, dice))
-        .expect("a checked number of clients fits");
-    let operations = small(&form.operations, Place::Operations, standing.1, dice) * scenario.longer;
+    let (form, (default_clients, default_operations)) =
+        form.map_or((&empty, (0, 0)), |form| (form, (4, 400)));
+    let clients = u16::try_from(natural(
+        &form.clients,
+        Place::Clients,
+        default_clients,
+        dice,
+    ))
+    .expect("a validated client count fits in a u16");
+    let operations = small(
+        &form.operations,
+        Place::Operations,
+        default_operations,
+        dice,
+    ) * scenario.longer;
     let pipeline = u8::try_from(natural(&form.pipeline, Place::Pipeline, 1, dice))
-        .expect("a checked pipeline fits");
+        .expect("a validated pipeline depth fits in a u8");
     let open = form.rate.is_some()
         || form
             .open
@@ -316,7 +327,7 @@ fn workload(scenario: &Scenario, heal: Instant, dice: &mut Dice) -> Workload {
         clients,
         operations,
         sticky: u16::try_from(natural(&form.sticky, Place::Sticky, 0, dice)).unwrap_or(u16::MAX),
-        keys: u16::try_from(keys(&form.keys, dice)).expect("a checked number of keys fits"),
+        keys: u16::try_from(keys(&form.keys, dice)).expect("a validated key count fits in a u16"),
         hot: small(&form.hot, Place::Hot, 0, dice),
         mix: mix(form.mix.as_ref().map(|mix| *mix.get_ref()), dice),
         pipeline,
@@ -339,8 +350,8 @@ fn keys(value: &Maybe<Ranged<Count>>, dice: &mut Dice) -> u64 {
     natural(value, Place::Keys, 4, dice)
 }
 
-/// The weights of the operations. A swarm leaves each kind out one time in four, unless only reads
-/// or only writes are left then.
+/// Returns the weights of the operations. Swarm testing omits each kind with probability 1/4,
+/// unless that would leave only reads or only writes.
 fn mix(form: Option<MixForm>, dice: &mut Dice) -> Mix {
     let form = form.unwrap_or(MixForm {
         get: 4,
@@ -350,14 +361,14 @@ fn mix(form: Option<MixForm>, dice: &mut Dice) -> Mix {
         delete: 0,
     });
     let all = [form.get, form.put, form.append, form.cas, form.delete].map(u32::from);
-    let mut some = all;
-    for (kind, weight) in some.iter_mut().enumerate() {
+    let mut kept = all;
+    for (kind, weight) in kept.iter_mut().enumerate() {
         if dice.leaves_out(Place::SwarmMix, kind, 1) {
             *weight = 0;
         }
     }
-    let both = some[0] > 0 && some[1..].iter().any(|weight| *weight > 0);
-    let [get, put, append, cas, delete] = if both { some } else { all };
+    let has_reads_and_writes = kept[0] > 0 && kept[1..].iter().any(|weight| *weight > 0);
+    let [get, put, append, cas, delete] = if has_reads_and_writes { kept } else { all };
     Mix {
         get,
         put,
@@ -367,7 +378,8 @@ fn mix(form: Option<MixForm>, dice: &mut Dice) -> Mix {
     }
 }
 
-/// Pauses that make so many operations of so many processes fill a time.
+/// Returns the think time with which `processes` concurrent processes issue `operations` operations
+/// in about `time` nanoseconds.
 fn spread(time: u64, processes: u64, operations: u64) -> Distribution {
     let mean = time.saturating_mul(processes) / operations.max(1);
     Distribution::Exponential {
@@ -376,7 +388,8 @@ fn spread(time: u64, processes: u64, operations: u64) -> Distribution {
     }
 }
 
-/// How long the cluster has for its progress does not depend on how long the run is.
+/// Draws the end of the fault phase and the limits on the run's length. `longer` scales both, but
+/// not the time limit for progress.
 fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut Dice) -> (Heal, End) {
     let longer = u64::from(scenario.longer);
     let time = scenario
@@ -432,18 +445,19 @@ fn phases(scenario: &Scenario, core: Vec<Node>, dice: &mut Dice) -> (Heal, End) 
 fn checks(scenario: &Scenario, dice: &mut Dice) -> Checks {
     let form = &scenario.checks;
     let expect_failure = form.fails.as_ref().map(|fails| fails.get_ref().clone());
-    let standing = if expect_failure.is_some() { CERTAIN } else { 0 };
+    let default_share = if expect_failure.is_some() { CERTAIN } else { 0 };
     Checks {
         milestones: form
             .milestones
             .as_ref()
             .map_or_else(Vec::new, |milestones| milestones.get_ref().clone()),
         expect_failure,
-        at_least_ppm: small(&form.at_least, Place::AtLeast, standing, dice),
+        at_least_ppm: small(&form.at_least, Place::AtLeast, default_share, dice),
     }
 }
 
-/// The script's steps, and of a reproducer the faults of the nemesis, which do not wait for them.
+/// Draws the scenario's steps into `script`. Faults that do not wait for the previous step, such as
+/// the nemesis faults of a reproducer, go into `timed` instead.
 fn steps(
     scenario: &Scenario,
     targets: &Targets<'_>,
@@ -453,21 +467,22 @@ fn steps(
     timed: &mut Vec<Timed>,
 ) {
     for step in &scenario.steps {
-        let (number, place) = (step.number, usize::from(step.number.0));
-        let mut die = dice.at(Place::StepTime, place);
+        let (number, ordinal) = (step.number, usize::from(step.number.0));
+        let mut die = dice.at(Place::StepTime, ordinal);
         let when = match &step.when {
-            Moment::Next => When::Next,
-            Moment::After(span) => When::After(die.span(span)),
-            Moment::At(at) | Moment::Apart(at) => When::At(Instant(die.natural(at))),
+            ScenarioWhen::Next => When::Next,
+            ScenarioWhen::After(span) => When::After(die.span(span)),
+            ScenarioWhen::At(at) | ScenarioWhen::Apart(at) => When::At(Instant(die.natural(at))),
         };
         let hold = step.hold.as_ref().map(|hold| die.span(hold));
-        let mut die = dice.at(Place::StepFault, place);
+        let mut die = dice.at(Place::StepFault, ordinal);
         let verb = match &step.verb {
-            Asked::Fault(fault) => {
+            ScenarioVerb::Fault(fault) => {
                 let Some(fault) = targets.draw(fault, &mut die) else {
                     continue;
                 };
-                if let (Moment::Apart(_), When::At(at), Some(hold)) = (&step.when, when, hold) {
+                if let (ScenarioWhen::Apart(_), When::At(at), Some(hold)) = (&step.when, when, hold)
+                {
                     timed.push(Timed {
                         number,
                         at,
@@ -482,14 +497,14 @@ fn steps(
                     hold,
                 }
             }
-            Asked::Heal(what) => Verb::Heal(match what {
+            ScenarioVerb::Heal(scope) => Verb::Heal(match scope {
                 HealWhat::All => Healing::All,
                 HealWhat::Network => Healing::Network,
                 HealWhat::Disk => Healing::Disk,
             }),
-            Asked::Restart(select) => Verb::Restart(targets.known(select)),
-            Asked::Resume(select) => Verb::Resume(targets.known(select)),
-            Asked::Invoke(invoke) => {
+            ScenarioVerb::Restart(select) => Verb::Restart(targets.known(select)),
+            ScenarioVerb::Resume(select) => Verb::Resume(targets.known(select)),
+            ScenarioVerb::Invoke(invoke) => {
                 let expect = invoke.expect.iter().map(expected).collect();
                 Verb::Invoke {
                     client: invoke.client,
@@ -498,7 +513,7 @@ fn steps(
                     background: invoke.background,
                 }
             }
-            Asked::Expect(Expect {
+            ScenarioVerb::Expect(Expect {
                 what,
                 within,
                 throughout,
@@ -514,7 +529,7 @@ fn steps(
                     throughout,
                 }
             }
-            Asked::Sleep(span) => Verb::Sleep(die.span(span)),
+            ScenarioVerb::Sleep(span) => Verb::Sleep(die.span(span)),
         };
         script.push(Step {
             when,
@@ -539,22 +554,22 @@ fn expected(ending: &Ending) -> Expected {
     }
 }
 
-fn expectation(what: &Condition, targets: &Targets<'_>, die: &mut Die<'_>) -> Expectation {
-    let known = |who| targets.known(who);
-    match what {
+fn expectation(condition: &Condition, targets: &Targets<'_>, die: &mut Die<'_>) -> Expectation {
+    let known = |select| targets.known(select);
+    match condition {
         Condition::Operations(count) => Expectation::Operations(die.natural(count)),
         Condition::Lag(node, slots) => Expectation::Lag {
             node: *node,
             slots: slots.0,
         },
-        Condition::Leader(who) => Expectation::Leader(known(who)),
-        Condition::NoLeader(who) => Expectation::NoLeader(known(who)),
+        Condition::Leader(select) => Expectation::Leader(known(select)),
+        Condition::NoLeader(select) => Expectation::NoLeader(known(select)),
         Condition::Value(key, is) => Expectation::Value {
             key: text(key),
             is: is.as_deref().map(text),
         },
-        Condition::CaughtUp(who) => Expectation::CaughtUp(known(who)),
-        Condition::Halted(who) => Expectation::Halted(known(who)),
-        Condition::Ready(who) => Expectation::Ready(known(who)),
+        Condition::CaughtUp(select) => Expectation::CaughtUp(known(select)),
+        Condition::Halted(select) => Expectation::Halted(known(select)),
+        Condition::Ready(select) => Expectation::Ready(known(select)),
     }
 }

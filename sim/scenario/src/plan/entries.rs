@@ -5,8 +5,8 @@ use synod_reports::FaultEntry;
 
 use crate::model::{Scenario, Verb};
 
-/// One draw of a fault entry. The plan lacks `number` if the draw came to nothing, for example
-/// because the partition shape does not fit the cluster.
+/// One draw of a fault entry. The plan has no fault with this `number` if the draw was discarded,
+/// for example because the partition shape does not fit the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct EntryDraw {

@@ -1,5 +1,8 @@
-//! From a fault of a scenario to a fault of a plan: ranges drawn, replicas and clients named, shapes
-//! made sides or put in an order. Roles stay roles, for the world to resolve when the fault comes.
+//! Resolves a fault of a scenario into a fault of a plan.
+//!
+//! This draws the ranges, picks replicas and clients, and turns a partition shape into sides or an
+//! order of replicas. Roles such as `leader` are kept, and the run resolves them when the fault
+//! starts.
 
 use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
@@ -17,22 +20,23 @@ use crate::units::Count;
 use crate::value::{Choice, Ranged};
 use crate::verbs::FaultForm;
 
-/// Among whom faults are drawn.
+/// The replicas and clients that a fault can target.
 pub struct Targets<'a> {
     /// All replicas.
     pub all: &'a [Node],
-    /// Those whose disks may be damaged or lost.
+    /// The replicas whose disks may be corrupted or lost.
     pub victims: &'a [Node],
-    /// Those that are healed in the end.
+    /// The replicas that are healed after the fault phase.
     pub core: &'a [Node],
-    /// How many clients act on their own.
+    /// The number of workload clients.
     pub clients: u16,
 }
 
 impl Targets<'_> {
-    /// The fault, or none when the budget or the cluster's size leaves nothing of it.
+    /// Draws a concrete fault, or returns `None` if the corruption budget or the cluster size
+    /// leaves it without a target.
     pub fn draw(&self, form: &FaultForm, die: &mut Die<'_>) -> Option<Fault> {
-        // The minority of one or two replicas is empty, and a reproducer cannot name an empty list.
+        // A cluster of one or two has an empty minority, which a reproducer cannot express.
         let is_empty = |who: &Who| matches!(who, Who::Nodes(nodes) if nodes.is_empty());
         self.fault(form, die).filter(|fault| !fault.means(is_empty))
     }
@@ -135,7 +139,7 @@ impl Targets<'_> {
             },
             FaultForm::ClockDrift(form) => {
                 let ppm =
-                    i32::try_from(die.value(&form.rate)).expect("a drift is bounded by its unit");
+                    i32::try_from(die.value(&form.rate)).expect("a validated drift fits in an i32");
                 Fault::ClockDrift {
                     who: self.who(&form.replicas, die),
                     ppm,
@@ -144,7 +148,7 @@ impl Targets<'_> {
         })
     }
 
-    /// The replicas of a selection, or its role.
+    /// Resolves a selector to a list of replicas, or to a role.
     fn who(&self, select: &Select, die: &mut Die<'_>) -> Who {
         match select {
             Select::All => Who::Nodes(self.all.to_vec()),
@@ -176,8 +180,11 @@ impl Targets<'_> {
         }
     }
 
-    /// Those of a selection that are victims, if any; roles where everybody is one. Numbers count
-    /// among the victims.
+    /// Resolves the selector of a fault that destroys data, restricted to the victims. Returns
+    /// `None` if no victim is selected.
+    ///
+    /// Counts such as `1` or `majority` refer to the victims. Most roles are allowed only if every
+    /// replica is a victim.
     fn damaged(&self, select: &Select, die: &mut Die<'_>) -> Option<Who> {
         if self.victims.is_empty() {
             return None;
@@ -197,13 +204,14 @@ impl Targets<'_> {
                 nodes.retain(|node| self.victims.contains(node));
                 Some(Who::Nodes(nodes)).filter(|who| *who != Who::Nodes(Vec::new()))
             }
-            by_votes @ (Who::Acknowledgers(_) | Who::Laggards(_)) => Some(by_votes),
-            // While the budget holds, somebody else has a copy, or the last one is no victim.
+            by_accepts @ (Who::Acknowledgers(_) | Who::Laggards(_)) => Some(by_accepts),
+            // These roles may resolve to a replica that is no victim. Within the budget, a value
+            // either has another copy, or its last holder is no victim.
             Who::All | Who::Leader | Who::Others | Who::Follower | Who::LastHolder => None,
         }
     }
 
-    /// An end of links.
+    /// Resolves the selector for one end of a set of links. `all` stays a role.
     fn end(&self, select: &Select, die: &mut Die<'_>) -> Who {
         if *select == Select::All {
             Who::All
@@ -284,7 +292,8 @@ impl Targets<'_> {
         Some(Partition::Groups(sides))
     }
 
-    /// A selection that needs no draw. "Any" means all: whichever of them it is.
+    /// Resolves a selector without randomness. A selector that would need a draw, such as `any`,
+    /// matches all replicas.
     pub fn known(&self, select: &Select) -> Who {
         match select {
             Select::All
@@ -304,21 +313,21 @@ impl Targets<'_> {
         }
     }
 
-    /// The cut with everybody in a place.
+    /// Draws the positions of the replicas and clients in a partition of this shape.
     fn cut(&self, cut: Cut, parted: Option<&Parted>, die: &mut Die<'_>) -> Partition {
         let order = die.shuffled(self.all);
-        let few = match cut {
+        let minority = match cut {
             Cut::Halves => 1 + die.index(((order.len() - 1) / 2).max(1)),
             _ => 1,
         };
         let all = 0..self.clients;
-        let with_few: Vec<bool> = match parted {
+        let in_minority: Vec<bool> = match parted {
             _ if !cut.draws_clients() => Vec::new(),
             Some(Parted::Share(Share::All)) => all.map(|_| true).collect(),
             Some(Parted::Share(Share::None)) => all.map(|_| false).collect(),
             Some(Parted::Share(Share::Half)) => {
-                let everybody: Vec<u16> = all.clone().collect();
-                let half = die.some(&everybody, everybody.len().div_ceil(2));
+                let all_clients: Vec<u16> = all.clone().collect();
+                let half = die.some(&all_clients, all_clients.len().div_ceil(2));
                 all.map(|client| half.contains(&client)).collect()
             }
             Some(Parted::Named(_)) | None => all.map(|_| die.index(2) == 0).collect(),
@@ -326,7 +335,7 @@ impl Targets<'_> {
         let clients = |side: bool| {
             (0..self.clients)
                 .map(Client)
-                .zip(&with_few)
+                .zip(&in_minority)
                 .filter(|(_, with)| **with == side)
                 .map(|(client, _)| client)
                 .collect::<Vec<_>>()
@@ -348,19 +357,19 @@ impl Targets<'_> {
             }
         };
         Partition::Groups(vec![
-            side(&order[..few], clients(true)),
-            side(&order[few..], clients(false)),
+            side(&order[..minority], clients(true)),
+            side(&order[minority..], clients(false)),
         ])
     }
 }
 
-/// Those of a cluster of whatever size.
+/// Returns the replicas of the largest possible cluster.
 fn everybody() -> Vec<Node> {
     (0..REPLICAS_MAX).map(Node).collect()
 }
 
 fn ppm(value: i64) -> u32 {
-    u32::try_from(value).expect("a rate is bounded by its unit")
+    u32::try_from(value).expect("a validated rate fits in a u32")
 }
 
 fn few(value: i64) -> u8 {
@@ -375,12 +384,12 @@ fn spots(form: &BitRotForm, die: &mut Die<'_>) -> Spots {
     }
 }
 
-/// Some kinds of messages.
+/// Picks one of the alternative sets of message kinds.
 fn drawn(kinds: &Kinds, die: &mut Die<'_>) -> Vec<String> {
     die.one(&kinds.0).cloned().unwrap_or_default()
 }
 
-/// The fault, at once or at a moment.
+/// Attaches the `when` trigger to the fault, if there is one.
 fn before(when: Option<&WhenForm>, fault: Fault, die: &mut Die<'_>) -> Fault {
     match when {
         Some(when) => Fault::Before(moment(when, die), Box::new(fault)),
@@ -408,7 +417,8 @@ fn moment(when: &WhenForm, die: &mut Die<'_>) -> Moment {
     }
 }
 
-/// Where a process dies, and in how many recoveries when it is there.
+/// Draws the point at which a process crashes. For a crash in recovery, also draws the number of
+/// consecutive boots that crash.
 fn boundary(
     words: &Choice<Boundary>,
     deaths: &Ranged<Count>,

@@ -1,10 +1,12 @@
-//! A plan: one scenario with everything that a seed decides written out. It can be printed, edited,
-//! replayed and shrunk.
+//! A plan is a scenario in which a seed has resolved every range and random pick. It can be
+//! printed, edited, replayed and shrunk.
 //!
-//! What is left to the run's own [`Choices`](crate::choices::Choices): delays and losses of single
-//! messages, which unsynced sectors survive, what a client asks next, and who leads when a step
-//! names a role. What of that belongs to a fault hangs on the fault's number, which is part of the
-//! plan: a fault, a client or the weather can be taken out, and nothing else moves.
+//! Fine-grained decisions are left to the run's [`Choices`](crate::choices::Choices): the delay and
+//! loss of each message, which unsynced sectors survive, and each client's next operation. Roles
+//! such as `leader` are also resolved during the run.
+//!
+//! A fault's decisions are keyed by its number, which is part of the plan. Removing a fault, a
+//! client or the background network faults therefore changes no other random decision.
 
 pub mod budget;
 pub mod dice;
@@ -33,48 +35,49 @@ use crate::fault::{DamageBudget, Fault, Moment, Outside, Who};
 
 pub use entries::EntryDraw;
 
-/// An explicit plan.
+/// The settings, workload and fault schedule of one run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Plan {
-    /// The scenario's file name without its extension, with its folder: `safety/stale-read`.
+    /// The scenario's name: its folder and file name without the extension, as in
+    /// `safety/stale-read`.
     pub scenario: String,
-    /// The seed it was drawn for; it keys the run's choices.
+    /// The seed that generated the plan. It also keys the run's random decisions.
     pub seed: u64,
-    /// How the run's choices are made.
+    /// How the run makes its random decisions.
     pub strategy: Strategy,
-    /// Replicas and the engine's settings.
+    /// The cluster size and the engine settings.
     pub cluster: Cluster,
-    /// The network's weather.
+    /// The latency and the background faults of the network.
     pub network: Network,
-    /// The disks.
+    /// The latency and capacity of the disks.
     pub disk: Disk,
-    /// Each replica's clock.
+    /// The clock error of each replica.
     pub clocks: Vec<Clock>,
-    /// What clients do on their own, if anything.
+    /// The random client workload, which may be empty.
     pub workload: Workload,
-    /// Steps in order: a step without a time runs when the one before is complete.
+    /// The scripted steps, in order. A step without a time starts when the previous one completes.
     pub script: Vec<Step>,
-    /// Faults at fixed times, in order of time, drawn from the nemesis.
+    /// The faults that start at fixed times, sorted by time.
     pub nemesis: Vec<Timed>,
-    /// How much may be damaged.
+    /// The limit on corruption and disk loss.
     pub budget: DamageBudget,
-    /// When and what is healed.
+    /// The end of the fault phase.
     pub heal: Heal,
-    /// What must hold beyond the standing checks.
+    /// The scenario's requirements in addition to the standard checks.
     pub checks: Checks,
-    /// When the run ends at the latest.
+    /// The limits on the run's length.
     pub end: End,
-    /// Single decisions that go as they are told.
+    /// The individual decisions that are fixed instead of random.
     pub overrides: Vec<Override>,
-    /// Where the run leaves the way of its seed, in the order of the events. Only a reproducer has
-    /// some.
+    /// The points at which the run switches to new random streams, in event order. Only reproducers
+    /// have them.
     pub branches: Vec<Branch>,
-    /// Where replicas are struck, in the order of the events. Only a reproducer has some.
+    /// The crash points, in event order. Only reproducers have them.
     pub strikes: Vec<Strike>,
 }
 
 impl Plan {
-    /// All faults that are planned, the nemesis' first.
+    /// Returns all planned faults: those of the nemesis, then those of the script.
     pub fn faults(&self) -> impl Iterator<Item = &Fault> {
         let scripted = self.script.iter().filter_map(|step| match &step.verb {
             Verb::Inject { fault, .. } => Some(fault),
@@ -86,7 +89,7 @@ impl Plan {
             .chain(scripted)
     }
 
-    /// The plan without the lines of its steps, which say where they stood and nothing of the run.
+    /// Clears the source line numbers of the steps, which do not affect the run.
     #[must_use]
     pub fn without_lines(mut self) -> Self {
         for step in &mut self.script {
@@ -95,14 +98,14 @@ impl Plan {
         self
     }
 
-    /// Whether a fault or a step goes by what replicas voted for.
+    /// Returns whether a fault or step depends on which replicas accepted a value.
     #[must_use]
     pub fn goes_by_votes(&self) -> bool {
-        let waits = |fault: &Fault| fault.moment() == Some(&Moment::CompletesQuorum);
-        self.means(Who::is_by_votes) || self.faults().any(waits)
+        let awaits_quorum = |fault: &Fault| fault.moment() == Some(&Moment::CompletesQuorum);
+        self.means(Who::is_by_votes) || self.faults().any(awaits_quorum)
     }
 
-    /// Whether a fault or a step goes by what replicas durably hold.
+    /// Returns whether a fault or step depends on the durable contents of the replicas' disks.
     #[must_use]
     pub fn goes_by_media(&self) -> bool {
         let lag = |step: &Step| {
@@ -117,43 +120,45 @@ impl Plan {
         self.means(Who::is_by_media) || self.script.iter().any(lag)
     }
 
-    fn means(&self, way: fn(&Who) -> bool) -> bool {
+    /// Returns whether any replica selector in a fault or step satisfies `predicate`.
+    fn means(&self, predicate: fn(&Who) -> bool) -> bool {
         let step = |step: &Step| match &step.verb {
-            Verb::Restart(who) | Verb::Resume(who) => way(who),
-            Verb::Expect { what, .. } => what.whom().is_some_and(way),
+            Verb::Restart(target) | Verb::Resume(target) => predicate(target),
+            Verb::Expect { what, .. } => what.whom().is_some_and(predicate),
             _ => false,
         };
-        self.faults().any(|fault| fault.means(way)) || self.script.iter().any(step)
+        self.faults().any(|fault| fault.means(predicate)) || self.script.iter().any(step)
     }
 }
 
-/// The cluster.
+/// The size and configuration of the cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cluster {
-    /// 1 to 9.
+    /// The number of replicas, from 1 to 9.
     pub replicas: u8,
     /// The engine's settings.
     pub knobs: Knobs,
 }
 
-/// A distribution of times.
+/// A probability distribution of durations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Distribution {
-    /// Always the same.
+    /// A fixed duration.
     Constant(Span),
-    /// Uniform, both ends included.
+    /// Uniform between a minimum and a maximum, both inclusive.
     Uniform(Span, Span),
-    /// Exponential with this mean, cut at the maximum; computed with integers.
+    /// Exponential with a cap. It is sampled with integer arithmetic.
     Exponential {
-        /// The mean.
+        /// The mean before the cap is applied.
         mean: Span,
-        /// Nothing is longer.
+        /// The cap.
         max: Span,
     },
 }
 
 impl Distribution {
-    /// What it is on average, but for the cut.
+    /// Returns the mean, ignoring the cap of an exponential distribution.
+    #[inline]
     #[must_use]
     pub const fn mean(&self) -> Span {
         match *self {
@@ -162,7 +167,8 @@ impl Distribution {
         }
     }
 
-    /// Nothing is longer.
+    /// Returns the longest possible duration.
+    #[inline]
     #[must_use]
     pub const fn longest(&self) -> Span {
         match *self {
@@ -173,251 +179,254 @@ impl Distribution {
     }
 }
 
-/// The network's weather. Probabilities in parts per million, for each message.
+/// The latency and background faults of the network. Probabilities are per message, in parts per
+/// million.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Network {
-    /// One-way delay.
+    /// The one-way delay.
     pub latency: Distribution,
-    /// Bytes a second that a link carries each way; 0: any number.
+    /// The bandwidth of a link in each direction, in bytes per second. 0 means unlimited.
     pub bandwidth: u64,
-    /// Lost.
+    /// The probability that a message is lost.
     pub loss: u32,
-    /// Comes twice.
+    /// The probability that a message is duplicated.
     pub duplicate: u32,
-    /// How much later a copy may come.
+    /// The maximum extra delay of a duplicate.
     pub duplicate_later: Span,
-    /// A bit flips, or the end is cut.
+    /// The probability that a message is corrupted by a bit flip or truncation.
     pub corrupt: u32,
-    /// Links, disks and clocks do what the subject relies on them not to do.
+    /// Whether links, disks and clocks may violate the engine's declared assumptions.
     pub beyond_contract: bool,
 }
 
-/// The disks.
+/// The latency and capacity of each replica's disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Disk {
-    /// Time of a read, write or name operation.
+    /// The latency of a read, a write or a directory operation.
     pub access: Distribution,
-    /// Time of a sync.
+    /// The latency of an fsync.
     pub sync: Distribution,
-    /// Bytes that a disk holds.
+    /// The capacity in bytes.
     pub capacity: u64,
-    /// Growing a file takes room for all of it.
+    /// Whether extending a file allocates space for its whole length, like `fallocate`.
     pub reserve: bool,
 }
 
-/// One replica's clocks.
+/// The initial error of one replica's clocks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Clock {
-    /// Rate error in parts per million of true time.
+    /// The rate error in parts per million of true time.
     pub drift: i32,
     /// The wall clock's offset from true time in nanoseconds.
     pub offset: i64,
 }
 
-/// What clients do on their own.
+/// The random operations that clients issue during the fault phase.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Workload {
-    /// How many clients; those that a script names exist besides.
+    /// The number of workload clients. A script may name additional clients.
     pub clients: u16,
-    /// Clients among them that ask nothing: they were taken out, and the others keep their numbers.
+    /// The clients that issue no operations. Removing a client this way preserves the numbers of
+    /// the others.
     pub idle: Vec<Client>,
-    /// Operations of all clients together, until the heal.
+    /// The total number of operations of all clients in the fault phase.
     pub operations: u32,
-    /// The first so many clients stay with one replica each, in turn: c1 with r1, and so on.
+    /// The number of clients that each stay with one replica: c1 with r1, c2 with r2, and so on.
     pub sticky: u16,
-    /// Keys.
+    /// The number of keys.
     pub keys: u16,
-    /// Parts per million of operations that go to the first key that takes them, before the others
-    /// get their even share.
+    /// The share of operations, in parts per million, that go to the first key that supports them.
+    /// The rest are spread evenly.
     pub hot: u32,
-    /// Relative weights.
+    /// The relative frequency of each kind of operation.
     pub mix: Mix,
-    /// Requests that a client has under way at once (each an own process of the history).
+    /// The number of concurrent requests per client. Each is a separate process in the history.
     pub pipeline: u8,
-    /// Closed loop: the pause between an answer and the next request. Open loop: the time between
-    /// requests.
+    /// In a closed loop, the pause between a reply and the next request. In an open loop, the time
+    /// between requests.
     pub think: Distribution,
-    /// Open loop: requests start by the clock, answered or not.
+    /// Whether the workload is open-loop: requests start on schedule, without waiting for replies.
     pub open: bool,
-    /// An attempt without an answer is given up after this, and tried elsewhere.
+    /// How long a client waits for a reply before it retries at another replica.
     pub attempt_timeout: Span,
-    /// A request without an answer is given up for good after this; its outcome is unknown.
+    /// How long a client keeps retrying before it gives up, which leaves the outcome unknown.
     pub patience: Span,
-    /// Parts per million of requests that are also sent to a second replica at once.
+    /// The share of requests, in parts per million, that are sent to two replicas at once.
     pub duplicate: u32,
-    /// Parts per million of requests that are abandoned right after the first attempt is sent.
+    /// The share of requests, in parts per million, that are abandoned after the first attempt is
+    /// sent.
     pub abandon: u32,
-    /// Values that are put or swapped in are padded to so many bytes; at most 1,024.
+    /// The size in bytes to which put and compare-and-set values are padded. At most 1,024.
     pub value_size: u32,
 }
 
 /// Relative weights of the operations.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Mix {
-    /// Reads.
+    /// The weight of gets.
     pub get: u32,
-    /// Writes.
+    /// The weight of puts.
     pub put: u32,
-    /// Appends, on keys that see nothing but appends, gets and deletes never.
+    /// The weight of appends. They use separate keys, which see only appends and gets.
     pub append: u32,
-    /// Compare-and-sets.
+    /// The weight of compare-and-sets.
     pub cas: u32,
-    /// Deletes.
+    /// The weight of deletes.
     pub delete: u32,
 }
 
 /// A fault at a fixed time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Timed {
-    /// Its own, among all faults of the plan.
+    /// The fault's number, which is unique in the plan.
     pub number: FaultNumber,
-    /// When it starts.
+    /// The start time.
     pub at: Instant,
-    /// How long it holds; a fault that is an instant ignores it.
+    /// The duration. An instantaneous fault ignores it.
     pub hold: Span,
-    /// What.
+    /// The fault to inject.
     pub fault: Fault,
 }
 
 /// One step of a script.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// When it may run.
+    /// When the step starts.
     pub when: When,
-    /// What it does.
+    /// The step's action.
     pub verb: Verb,
-    /// The line of the scenario file, for messages; 0 when drawn.
+    /// The step's line in the scenario file, for messages. 0 for a generated step.
     pub line: u32,
 }
 
 /// When a step runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum When {
-    /// When the step before is complete.
+    /// When the previous step completes.
     Next,
-    /// So long after the step before is complete.
+    /// This long after the previous step completes.
     After(Span),
-    /// At this time, or when the step before is complete if that is later.
+    /// At this time, or when the previous step completes if that is later.
     At(Instant),
 }
 
-/// What a step does.
+/// The action of a script step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verb {
-    /// Inject a fault; with a hold it ends by itself, without one at a `heal` or `restart`.
+    /// Injects a fault.
     Inject {
-        /// The fault's number, its own among all faults of the plan.
+        /// The fault's number, which is unique in the plan.
         number: FaultNumber,
-        /// The fault.
+        /// The fault to inject.
         fault: Fault,
-        /// How long.
+        /// The duration. With `None`, the fault lasts until a `heal` or `restart` step.
         hold: Option<Span>,
     },
-    /// End faults: all of them, or those of these kinds (partitions and link faults, disk faults).
-    /// Does not restart anybody.
+    /// Ends all faults, or all faults of one class.
     Heal(Healing),
-    /// Start processes that are down.
+    /// Restarts processes that are down.
     Restart(Who),
-    /// Resume paused processes.
+    /// Resumes paused processes.
     Resume(Who),
-    /// Have a client do one operation.
+    /// Makes a client invoke one operation.
     Invoke {
         /// The client.
         client: Client,
         /// The operation.
         call: Call,
-        /// What it may end as; empty: anything. The step is complete when the operation is, unless
-        /// `background`.
+        /// The allowed outcomes. An empty list allows any outcome.
         expect: Vec<Expected>,
-        /// Go on without waiting.
+        /// Whether the step completes at once, instead of when the operation does.
         background: bool,
     },
-    /// Wait until something holds.
+    /// Waits for a condition, or requires it to keep holding.
     Expect {
-        /// What.
+        /// The condition.
         what: Expectation,
-        /// By when, from the start of the step.
+        /// The time limit for the condition to become true, from the start of the step.
         within: Option<Span>,
-        /// It must hold throughout this long instead.
+        /// If set, the condition must instead hold for this whole duration.
         throughout: Option<Span>,
     },
-    /// Do nothing for so long.
+    /// Waits for this duration.
     Sleep(Span),
 }
 
-/// What a heal ends.
+/// The class of faults that a `heal` step ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Healing {
-    /// Every fault; processes that are down come back.
+    /// Every fault. Processes that are down restart.
     All,
-    /// Partitions and link faults.
+    /// Partitions, link faults and message faults.
     Network,
     /// Disk faults.
     Disk,
 }
 
-/// How an invoked operation may end.
+/// An allowed outcome of a scripted operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Expected {
-    /// It took effect.
+    /// The operation took effect.
     Ok,
-    /// It took effect and a get returned this.
+    /// A get returned this value. `None` means that the key was absent.
     Value(Option<synod_linearizability::history::operation::Text>),
-    /// No answer within the client's patience.
+    /// No reply arrived within [`Workload::patience`].
     Timeout,
-    /// A definite refusal.
+    /// The operation was refused, and certainly did not take effect.
     Refused,
     /// A compare-and-set found another value.
     Mismatch,
 }
 
-/// Something that a script waits for.
+/// A condition that a script waits for.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Expectation {
-    /// A leader among these exists (and is up, and the latest to win).
+    /// One of these replicas is up and is the most recently elected leader.
     Leader(Who),
-    /// No leader among these.
+    /// None of these replicas is leader.
     NoLeader(Who),
-    /// A fresh read of the key gives this value.
+    /// A new read of the key returns this value.
     Value {
         /// The key.
         key: synod_linearizability::history::operation::Text,
-        /// The value; none: absent.
+        /// The value, or `None` if the key must be absent.
         is: Option<synod_linearizability::history::operation::Text>,
     },
     /// These replicas have applied the same log, up to the highest chosen slot.
     CaughtUp(Who),
-    /// These replicas are down by their own halt.
+    /// These replicas have halted voluntarily.
     Halted(Who),
-    /// These replicas take part.
+    /// These replicas have finished recovery and are ready.
     Ready(Who),
-    /// So many operations of clients have been answered since the start.
+    /// At least this many client operations have been answered since the start of the run.
     Operations(u64),
-    /// The replica durably holds what is chosen in all slots but so many.
+    /// The number of chosen slots that a replica does not have on disk is within a range.
     Lag {
-        /// Who.
+        /// The replica.
         node: Node,
-        /// At least and at most; none: or more.
+        /// The minimum and the optional maximum number of slots, both inclusive.
         slots: (u64, Option<u64>),
     },
 }
 
 impl Expectation {
-    /// Whether a client can tell if it holds.
+    /// Returns whether a client could observe the condition.
+    #[inline]
     #[must_use]
     pub const fn is_client_visible(&self) -> bool {
         matches!(self, Self::Value { .. } | Self::Operations(_))
     }
 
-    /// Of whom something is expected.
+    /// Returns the condition's replica selector, if it has one.
+    #[inline]
     #[must_use]
     pub const fn whom(&self) -> Option<&Who> {
         match self {
-            Self::Leader(who)
-            | Self::NoLeader(who)
-            | Self::CaughtUp(who)
-            | Self::Halted(who)
-            | Self::Ready(who) => Some(who),
+            Self::Leader(target)
+            | Self::NoLeader(target)
+            | Self::CaughtUp(target)
+            | Self::Halted(target)
+            | Self::Ready(target) => Some(target),
             Self::Value { .. } | Self::Operations(_) | Self::Lag { .. } => None,
         }
     }
@@ -428,23 +437,28 @@ impl Expectation {
 pub struct Heal {
     /// When faults end.
     pub at: Instant,
-    /// The replicas that are healed.
+    /// The core: the replicas that are healed and must make progress.
     pub core: Vec<Node>,
-    /// What becomes of the others, for good.
+    /// The permanent state of the replicas outside the core.
     pub others: Outside,
-    /// The core must answer all that is asked of it within this long.
+    /// The time limit for the core to answer all requests after the heal.
     pub progress_within: Span,
-    /// Each client's first request after the heal has its answer within this long, but for bad luck.
+    /// The time limit for each client's first request after the heal. An unlucky run may exceed it
+    /// without a bug.
     pub first_answer_within: Span,
 }
 
 impl Heal {
-    /// What is usual: four times as long as a candidate's longest wait, a client's for an attempt,
-    /// a batch's for company, and four full messages and syncs at their slowest take together, or twice as
-    /// many writes where these are slower.
+    /// Returns the default for [`Heal::first_answer_within`]: `4 * (waits + 4 * hop)`.
     ///
-    /// Calibrated with the engine: in 3,000 runs of the mix the slowest took seven tenths of it. A
-    /// heartbeat more or less does not matter then, and twice the time does.
+    /// - `waits` is the maximum election timeout, plus the client's attempt timeout, plus the batch
+    ///   delay.
+    /// - `hop` is the maximum time to deliver a full message, plus the longer of the slowest fsync
+    ///   and two of the slowest writes.
+    ///
+    /// With the built-in engine, the slowest of 3,000 runs of the default suite needed 70% of this
+    /// limit. One extra heartbeat interval therefore passes, and a recovery that takes twice as
+    /// long fails.
     #[must_use]
     pub fn usual_first_answer(
         knobs: &Knobs,
@@ -453,45 +467,49 @@ impl Heal {
         workload: &Workload,
     ) -> Span {
         let message = u64::from(knobs.message).saturating_mul(1_000_000_000);
-        let carried = message.checked_div(network.bandwidth).unwrap_or(0);
+        let transfer = message.checked_div(network.bandwidth).unwrap_or(0);
         let disk = disk.sync.longest().0.max(2 * disk.access.longest().0);
-        let steps = network.latency.longest().0 + carried + disk;
+        let hop = network.latency.longest().0 + transfer + disk;
         let waits = knobs.election_timeout.1.0 + workload.attempt_timeout.0 + knobs.batch_delay.0;
-        Span(4 * (waits + 4 * steps))
+        Span(4 * (waits + 4 * hop))
     }
 }
 
 impl Plan {
-    /// The replicas that the heal leaves out.
+    /// Returns the replicas outside the core.
     pub fn outside(&self) -> impl Iterator<Item = Node> {
         let all = (0..self.cluster.replicas).map(Node);
         all.filter(|node| !self.heal.core.contains(node))
     }
 
-    /// Whom the heal leaves out, and what ails them for good; none where it is nobody.
+    /// Describes the replicas outside the core and their permanent state, or returns `None` if the
+    /// core is the whole cluster.
     #[must_use]
     pub fn left_out(&self) -> Option<String> {
         let nodes: Vec<String> = self.outside().map(|node| node.to_string()).collect();
-        let ailment = self.heal.others.ailment();
-        (!nodes.is_empty()).then(|| format!("{} {ailment} for good", nodes.join(", ")))
+        let state = self.heal.others.ailment();
+        (!nodes.is_empty()).then(|| format!("{} permanently {state}", nodes.join(", ")))
     }
 
-    /// The same with so many times as long for all that has to come about after the heal.
+    /// Returns a copy whose time limits after the heal are multiplied by `times`. The limits on the
+    /// run's length grow to match.
     #[must_use]
     pub fn patient(&self, times: u64) -> Self {
         let mut plan = self.clone();
-        let more = |span: Span| Span(span.0.saturating_mul(times));
+        let scale = |span: Span| Span(span.0.saturating_mul(times));
         let before = plan.heal.progress_within;
-        plan.heal.progress_within = more(before);
-        plan.heal.first_answer_within = more(plan.heal.first_answer_within);
+        plan.heal.progress_within = scale(before);
+        plan.heal.first_answer_within = scale(plan.heal.first_answer_within);
         let longer = plan.heal.progress_within.0 - before.0;
         plan.end.time = Instant(plan.end.time.0.saturating_add(longer));
         plan.end.events = plan.end.events.saturating_mul(times);
         plan
     }
 
-    /// Takes these into the core. They may be victims, so damage must be of kinds that
-    /// show, as where there is no budget.
+    /// Adds replicas to the core.
+    ///
+    /// They may be victims of corruption, so the plan switches to [`DamageBudget::None`], under
+    /// which only detectable corruption is injected.
     pub fn heal_too(&mut self, more: Vec<Node>) {
         if !more.is_empty() {
             self.heal.core.extend(more);
@@ -501,23 +519,24 @@ impl Plan {
     }
 }
 
-/// What must hold beyond the standing checks.
+/// A scenario's requirements in addition to the standard checks.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Checks {
-    /// Each must be reached; judged over all runs of a sweep (scripts without randomness: in every
-    /// run).
+    /// The milestones that must be reached in some run of a sweep, or in every run if the script
+    /// has no randomness.
     pub milestones: Vec<String>,
-    /// The failure that this scenario is there to show (`negative/`): the check's name.
+    /// The name of the check that is expected to fail, as in the `negative/` scenarios.
     pub expect_failure: Option<String>,
-    /// In at least so many runs of a sweep in a million; a million: in every run.
+    /// The minimum share of a sweep's runs, in parts per million, that must show the expected
+    /// failure.
     pub at_least_ppm: u32,
 }
 
-/// When a run ends at the latest.
+/// The limits on a run's length.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct End {
-    /// Virtual time.
+    /// The limit on simulated time.
     pub time: Instant,
-    /// Events.
+    /// The limit on the number of events.
     pub events: u64,
 }

@@ -1,5 +1,8 @@
-//! A plan as a scenario file with nothing left to draw: the format of reproducers. Loading such a
-//! file and drawing it gives the same plan again.
+//! Writes a plan as a reproducer: a scenario file in which every value is fixed. Loading and
+//! expanding that file gives the same plan again.
+//!
+//! Reproducers store a [`fingerprint`] of this text. Any change to the keys, their order or their
+//! formatting makes existing reproducers appear edited.
 
 use std::fmt::{Display, Write};
 
@@ -16,26 +19,29 @@ use crate::plan::pin_text::{distribution, join, nodes, quoted, shown, span, time
 use crate::plan::{Plan, Timed};
 use crate::units::{Drift, Offset, Rate, Size};
 
-/// Writes the plan down.
+/// Returns the reproducer of a plan, with a generated `title` and `why`.
 #[must_use]
 pub fn to_toml(plan: &Plan, repro: &Repro) -> String {
     let title = format!("{} with seed {}", plan.scenario, plan.seed);
     let why = repro.check.as_ref().map_or_else(
-        || "The plan that this seed draws, with everything pinned.".to_owned(),
-        |check| format!("A run of this plan failed `{check}`."),
+        || "The plan generated from this seed, with every value fixed.".to_owned(),
+        |check| format!("A run of this plan failed the `{check}` check."),
     );
     to_toml_titled(plan, repro, &title, &why)
 }
 
-/// Writes the plan down, under this title and for this reason.
+/// Returns the reproducer of a plan, with the given `title` and `why`.
 #[must_use]
 pub fn to_toml_titled(plan: &Plan, repro: &Repro, title: &str, why: &str) -> String {
     let mut out = String::with_capacity(4096);
-    write(&mut out, plan, repro, [title, why]).expect("a string takes everything");
+    write(&mut out, plan, repro, [title, why]).expect("writing to a string cannot fail");
     out
 }
 
-/// What is the same for this plan, bug, subject and judges alone.
+/// Returns a hash of the plan, the engine, the injected bug and the enabled checks.
+///
+/// A reproducer stores it as `repro.plan`, so that a replay can detect an edited file. It ignores
+/// the file's `title`, `why`, comments and line numbers, and the recorded outcome.
 #[must_use]
 pub fn fingerprint(plan: &Plan, repro: &Repro) -> String {
     let bare = Repro {
@@ -44,7 +50,10 @@ pub fn fingerprint(plan: &Plan, repro: &Repro) -> String {
         build: None,
         ..repro.clone()
     };
-    let text = to_toml(&plan.clone().without_lines(), &bare);
+    // Released reproducers store the hash of this exact wording, so never change it.
+    let title = format!("{} with seed {}", plan.scenario, plan.seed);
+    let why = "The plan that this seed draws, with everything pinned.";
+    let text = to_toml_titled(&plan.clone().without_lines(), &bare, &title, why);
     let hash = xxhash_rust::xxh3::xxh3_64(text.as_bytes());
     format!("{hash:016x}")
 }
@@ -141,8 +150,8 @@ fn write(
         plan.end.events
     )?;
 
-    for one in &plan.overrides {
-        overridden(out, one)?;
+    for entry in &plan.overrides {
+        overridden(out, entry)?;
     }
     for step in &plan.script {
         script_step(out, step)?;
@@ -175,7 +184,7 @@ fn struck(strike: &Strike) -> String {
         keep,
     } = strike;
     let by = quoted(by.name());
-    let keep = join(keep.iter().map(|loose| quoted(&loose.to_string())));
+    let keep = join(keep.iter().map(|part| quoted(&part.to_string())));
     format!(
         "{{ event = {event}, replica = {replica}, after = {after}, by = {by}, keep = [{keep}] }}"
     )
@@ -354,9 +363,9 @@ fn workload(out: &mut String, plan: &Plan) -> std::fmt::Result {
     )
 }
 
-fn overridden(out: &mut String, one: &Override) -> std::fmt::Result {
+fn overridden(out: &mut String, entry: &Override) -> std::fmt::Result {
     writeln!(out, "\n[[override]]")?;
-    match one {
+    match entry {
         Override::Message(name, passage) => {
             let MessageName {
                 from,
@@ -404,7 +413,7 @@ fn overridden(out: &mut String, one: &Override) -> std::fmt::Result {
     }
 }
 
-/// A key and its value, if there is one.
+/// Writes `name = value`, or nothing if the value is `None`.
 fn key(out: &mut String, name: &str, value: Option<impl Display>) -> std::fmt::Result {
     value.map_or(Ok(()), |value| writeln!(out, "{name} = {value}"))
 }

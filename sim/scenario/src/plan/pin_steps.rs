@@ -1,4 +1,4 @@
-//! The steps and faults of a plan, each with nothing left to draw, as a reproducer has them.
+//! Writes the steps and faults of a plan in reproducer syntax.
 
 use std::fmt::Write;
 
@@ -13,12 +13,13 @@ use crate::units::{Drift, Offset, Rate};
 
 pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
     writeln!(out, "\n[[step]]")?;
-    // Without a line, what has a time and a length does not wait for the step before.
-    let waits = matches!(
+    // In a reproducer, a fault with `at` and `hold` but no `line` is read as a nemesis fault, which
+    // does not wait for the previous step. So such a script step always gets a `line`.
+    let needs_line = matches!(
         (&step.when, &step.verb),
         (When::At(_), Verb::Inject { hold: Some(_), .. })
     );
-    if step.line > 0 || waits {
+    if step.line > 0 || needs_line {
         writeln!(out, "line = {}", step.line)?;
     }
     match step.when {
@@ -90,12 +91,14 @@ pub(super) fn script_step(out: &mut String, step: &Step) -> std::fmt::Result {
     }
 }
 
-/// A fault as a key and its value.
+/// Formats a fault as a TOML key and value.
 pub(super) fn verb(fault: &Fault) -> String {
     let value = match fault {
         Fault::Before(moment, fault) => {
             let verb = verb(fault);
-            let table = verb.strip_suffix(" }").expect("it is a table");
+            let table = verb
+                .strip_suffix(" }")
+                .expect("a fault is written as an inline table");
             return format!("{table}, {} }}", when(moment));
         }
         Fault::Partition(partition) => cut(partition),
@@ -241,7 +244,7 @@ fn whom(who: &Who) -> String {
     }
 }
 
-/// Where a process dies.
+/// Formats the keys that specify the point at which a process crashes.
 fn moment(boundary: &Boundary) -> String {
     match boundary {
         Boundary::InRecovery { deaths } => {

@@ -1,4 +1,4 @@
-//! Values of a plan as a scenario file writes them.
+//! Formats the values of a plan in scenario syntax.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};
@@ -16,8 +16,8 @@ pub(super) fn word<T: Word + PartialEq>(word: T) -> String {
     format!("\"{}\"", name(word))
 }
 
-pub(super) fn distribution(of: Distribution) -> String {
-    match of {
+pub(super) fn distribution(distribution: Distribution) -> String {
+    match distribution {
         Distribution::Constant(value) => span(value),
         Distribution::Uniform(min, max) => format!(
             "{{ shape = \"uniform\", min = {}, max = {} }}",
@@ -48,7 +48,8 @@ pub(super) fn unit<U: Unit>(value: i64) -> String {
     format!("\"{}\"", show::<U>(value))
 }
 
-/// A TOML basic string on one line, because the shrinker edits reproducers line by line.
+/// Formats a TOML basic string. It stays on one line, because the shrinker edits reproducers line
+/// by line.
 pub(super) fn quoted(text: &str) -> String {
     // TOML has all of JSON's escapes, and requires one for DEL too.
     serde_json::Value::from(text)

@@ -1,4 +1,4 @@
-//! Small plans for the tests of this crate and of the crates above it.
+//! Small plans for the tests of this crate and of the crates that depend on it.
 
 use crate::fault::{Boundary, Cut, DamageBudget, Fault, Keep, LinkFault, Outside, Partition, Who};
 use crate::plan::{
@@ -8,7 +8,7 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 use synod_adapter::settings::Knobs;
 use synod_adapter::time::{Instant, Span};
 
-/// So many replicas, a quiet network, two clients that ask 120 operations.
+/// Returns a plan without faults, in which two clients issue 120 operations.
 pub fn plan(replicas: u8) -> Plan {
     let ms = Span::from_millis;
     Plan {
@@ -79,7 +79,7 @@ pub fn plan(replicas: u8) -> Plan {
     }
 }
 
-/// Three replicas and these faults: at so many milliseconds, for so many milliseconds.
+/// Returns a plan with three replicas and these faults, as (start in ms, duration in ms, fault).
 pub fn with(faults: &[(u64, u64, Fault)]) -> Plan {
     let ms = Span::from_millis;
     let mut plan = plan(3);
@@ -96,7 +96,7 @@ pub fn with(faults: &[(u64, u64, Fault)]) -> Plan {
     plan
 }
 
-/// Three replicas in their order, and the second client with the leader.
+/// Returns a partition of r1, r2 and r3 in this shape, with client c2 on the leader's side.
 pub fn cut(cut: Cut) -> Fault {
     Fault::Partition(Partition::Cut {
         cut,
@@ -105,7 +105,7 @@ pub fn cut(cut: Cut) -> Fault {
     })
 }
 
-/// Rough weather and a bit of everything.
+/// Returns a plan with background network faults and a mix of network, process and disk faults.
 pub fn storm(seed: u64) -> Plan {
     let mut plan = with(&[
         (100, 300, cut(Cut::OneWay)),

@@ -1,4 +1,4 @@
-//! What holds for every plan that is drawn from the library.
+//! Invariants of the plans that the built-in scenarios expand to.
 
 use std::collections::BTreeSet;
 
@@ -36,7 +36,7 @@ fn library() -> Vec<Scenario> {
         .collect()
 }
 
-fn holds(plan: &Plan) {
+fn assert_valid(plan: &Plan) {
     let knobs = &plan.cluster.knobs;
     assert!(
         knobs.heartbeat.0 * 2 <= knobs.election_timeout.0.0
@@ -46,7 +46,7 @@ fn holds(plan: &Plan) {
     assert_eq!(plan.clocks.len(), usize::from(plan.cluster.replicas));
     assert!(plan.heal.core.len() > usize::from(plan.cluster.replicas) / 2);
     assert!(Instant(plan.heal.at.0) + plan.heal.progress_within <= plan.end.time);
-    // Whoever hears nothing asks one replica after the other, and not every election has a winner.
+    // A client may time out at every replica in turn, and an election may need several rounds.
     let answers = u64::from(plan.cluster.replicas) * plan.workload.attempt_timeout.0;
     let needed = Span(answers + 3 * knobs.election_timeout.1.0);
     assert!(
@@ -87,7 +87,7 @@ fn holds(plan: &Plan) {
     assert!(victims.iter().all(|node| !plan.heal.core.contains(node)));
 }
 
-/// One with everything, and one with as little as possible.
+/// Returns message and disk overrides, each with all fields set and with only one field set.
 fn overrides() -> Vec<Override> {
     let message = |kind: Option<&str>, slot, nth| MessageName {
         from: Endpoint::Node(Node(0)),
@@ -128,7 +128,7 @@ fn overrides() -> Vec<Override> {
     ]
 }
 
-fn pinned_and_back(plan: &Plan) {
+fn assert_round_trip(plan: &Plan) {
     let branch = |event, salt| Branch { event, salt };
     let strike = |event, by| Strike {
         event,
@@ -136,7 +136,7 @@ fn pinned_and_back(plan: &Plan) {
         after: 3,
         by,
         keep: vec![Loose {
-            file: FileName::new("log-00000002").expect("a name"),
+            file: FileName::new("log-00000002").expect("the name is valid"),
             part: Part::Landing(7),
         }],
     };
@@ -183,32 +183,47 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn every_plan_holds_and_comes_back_from_its_reproducer(seed: u64) {
+    fn every_plan_is_valid_and_round_trips_through_its_reproducer(seed: u64) {
         for scenario in library() {
             let plan = draw(&scenario, seed);
-            holds(&plan);
-            pinned_and_back(&plan);
+            assert_valid(&plan);
+            assert_round_trip(&plan);
         }
     }
 }
 
 #[test]
-fn the_largest_seed_comes_back() {
-    pinned_and_back(&draw(&library()[0], u64::MAX));
+fn released_reproducers_keep_their_fingerprint() {
+    let folder = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../tests/released/0.1.0/reproducers"
+    );
+    for name in ["crash-point", "full-plan", "override", "shrunk"] {
+        let text = std::fs::read_to_string(format!("{folder}/{name}.toml")).unwrap();
+        let scenario = parse(name, &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
+        let repro = scenario.repro.as_ref().expect("the file is a reproducer");
+        let plan = draw(&scenario, repro.seed);
+        assert_eq!(Some(fingerprint(&plan, repro)), repro.plan, "{name}");
+    }
 }
 
 #[test]
-fn a_pause_that_stops_the_clocks_comes_back_too() {
+fn the_largest_seed_round_trips() {
+    assert_round_trip(&draw(&library()[0], u64::MAX));
+}
+
+#[test]
+fn a_suspension_round_trips() {
     let text = "format = 1\ntitle = \"t\"\nwhy = \"w\"\n[workload]\n[[step]]\n\
                 hold = \"1s\"\npause = { replicas = \"leader\", suspended = true }\n";
     let scenario = parse("t", text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let plan = draw(&scenario, 1);
     assert!(plan.faults().eq([&Fault::Suspend(Who::Leader)]));
-    pinned_and_back(&plan);
+    assert_round_trip(&plan);
 }
 
 #[test]
-fn a_cut_at_a_moment_comes_back_too() {
+fn a_network_fault_with_a_trigger_round_trips() {
     let whens = [
         "{ sends = \"accepted\" }",
         "{ between = [\"write\", \"sync\"], file = \"log\" }",
@@ -231,13 +246,13 @@ fn a_cut_at_a_moment_comes_back_too() {
                 parse("t", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
             let plan = draw(&scenario, 1);
             assert!(plan.faults().all(|fault| fault.moment().is_some()));
-            pinned_and_back(&plan);
+            assert_round_trip(&plan);
         }
     }
 }
 
 #[test]
-fn an_edit_moves_nothing_else() {
+fn editing_one_key_changes_no_other_part_of_the_plan() {
     let (name, text) = embedded::files()
         .iter()
         .find(|(name, _)| *name == "safety/weather-5")
@@ -278,13 +293,13 @@ fn an_edit_moves_nothing_else() {
 }
 
 #[test]
-fn the_mix_asks_enough_for_long_enough() {
+fn the_default_suite_has_enough_operations_and_faults() {
     let mix = Mix::of(&Library::open(None, &names()).unwrap(), &[]).unwrap();
     let (mut replicas, mut faults, mut random, runs) = (0, 0, 0, 2_000);
     for seed in 0..runs {
         let scenario = mix.scenario(seed).unwrap();
         let plan = draw(scenario, seed);
-        holds(&plan);
+        assert_valid(&plan);
         let workload = &plan.workload;
         assert!(workload.operations >= 320, "{}", scenario.name);
         assert!(
@@ -292,9 +307,9 @@ fn the_mix_asks_enough_for_long_enough() {
             "{}",
             scenario.name
         );
-        // Without a stall the operations are used up before the heal, and not long before.
+        // Without a stall, the operations run out before the heal, but not long before.
         let Distribution::Exponential { mean, .. } = workload.think else {
-            panic!("{}: the pauses vary", scenario.name)
+            panic!("{}: the think time is not exponential", scenario.name)
         };
         let processes = if workload.open {
             1
@@ -321,17 +336,17 @@ fn the_mix_asks_enough_for_long_enough() {
 }
 
 #[test]
-fn a_run_of_the_library_can_be_a_hundred_times_as_long() {
+fn every_built_in_scenario_can_run_100_times_longer() {
     let sets = ["longer=100".to_owned()];
     for (name, text) in embedded::files() {
-        let usual = parse(name, text, &[], &names()).expect("it can be read");
+        let usual = parse(name, text, &[], &names()).expect("the scenario is valid");
         if usual.repro.is_some() {
             continue;
         }
         let long = parse(name, text, &sets, &names()).unwrap_or_else(|error| panic!("{error}"));
         if *name == "storage/restarts-in-elections" {
             let plan = draw(&long, 7);
-            let last = plan.nemesis.last().expect("it has many");
+            let last = plan.nemesis.last().expect("the plan has faults");
             assert!(last.at.0 > plan.heal.at.0 / 100 * 99, "{last:?}");
             assert!(last.number <= FaultNumber::MAX);
         }
@@ -339,19 +354,22 @@ fn a_run_of_the_library_can_be_a_hundred_times_as_long() {
 }
 
 #[test]
-fn a_longer_run_has_more_of_everything_at_the_same_pace() {
+fn a_longer_run_has_more_operations_and_faults_at_the_same_rate() {
     let sets = ["longer=10".to_owned()];
     let mut faults = [0; 2];
     for (name, text) in embedded::files() {
         let read = |sets: &[String]| parse(name, text, sets, &names());
         let Ok(longer) = read(&sets) else {
-            assert!(read(&[]).expect("it can be read").repro.is_some(), "{name}");
+            assert!(
+                read(&[]).expect("the scenario is valid").repro.is_some(),
+                "{name}"
+            );
             continue;
         };
-        let plan = draw(&read(&[]).expect("as before"), 7);
+        let plan = draw(&read(&[]).expect("the scenario is valid"), 7);
         let long = draw(&longer, 7);
-        holds(&long);
-        pinned_and_back(&long);
+        assert_valid(&long);
+        assert_round_trip(&long);
         let size = |plan: &Plan| {
             let operations = u64::from(plan.workload.operations);
             [operations, plan.heal.at.0, plan.end.time.0, plan.end.events]
@@ -372,9 +390,9 @@ fn a_longer_run_has_more_of_everything_at_the_same_pace() {
     assert!((90..110).contains(&times), "{faults:?}");
 }
 
-/// How many of 400 seeds have each kind of fault, draw a window at an end of its range, and have
-/// each kind of operation.
-fn of_swarm(swarm: bool) -> ([usize; 3], usize, [usize; 5]) {
+/// Counts, among 400 seeds, the plans with each kind of fault, with a window at an end of its
+/// range, and with each kind of operation.
+fn count_features(swarm: bool) -> ([usize; 3], usize, [usize; 5]) {
     let text = format!(
         "format = 1\ntitle = \"t\"\nwhy = \"w\"\nswarm = {swarm}\n[engine]\nwindow = \
          \"11..30\"\n[workload]\nmix = {{ get = 1, put = 1, append = 1, cas = 1, delete = 1 \
@@ -402,14 +420,14 @@ fn of_swarm(swarm: bool) -> ([usize; 3], usize, [usize; 5]) {
 }
 
 #[test]
-fn a_swarm_leaves_out_faults_and_operations_and_likes_the_ends_of_ranges() {
-    let (faults, ends, operations) = of_swarm(false);
+fn swarm_testing_omits_faults_and_operations_and_favours_the_ends_of_ranges() {
+    let (faults, ends, operations) = count_features(false);
     assert!(faults.iter().all(|runs| *runs > 390), "{faults:?}");
-    assert!(ends < 70, "one in ten: {ends}");
+    assert!(ends < 70, "expected about 10% at the ends: {ends}");
     assert_eq!(operations, [400; 5]);
 
-    let (faults, ends, operations) = of_swarm(true);
-    // Each with even odds; all are back where none would be left, one time in eight.
+    let (faults, ends, operations) = count_features(true);
+    // Each fault is kept with probability 1/2. One time in eight none is kept, and all are used.
     let expected = 400 * 9 / 16;
     assert!(
         faults.iter().all(|runs| runs.abs_diff(expected) < 45),
@@ -417,7 +435,7 @@ fn a_swarm_leaves_out_faults_and_operations_and_likes_the_ends_of_ranges() {
     );
     assert!(
         ends.abs_diff(220) < 45,
-        "half, and a tenth of the rest: {ends}"
+        "expected half plus 10% of the rest: {ends}"
     );
     assert!(
         operations[1..].iter().all(|runs| (280..360).contains(runs)),
@@ -426,7 +444,7 @@ fn a_swarm_leaves_out_faults_and_operations_and_likes_the_ends_of_ranges() {
 }
 
 #[test]
-fn a_swarm_leaves_out_half_of_the_kinds_that_a_fault_picks_among() {
+fn swarm_testing_omits_half_of_the_message_kinds_of_a_fault() {
     let kinds = |swarm: bool, pick: &str, seed| {
         let text = format!(
             "format = 1\ntitle = \"t\"\nwhy = \"w\"\nswarm = {swarm}\n[workload]\n[heal]\nat = \
@@ -451,7 +469,7 @@ fn a_swarm_leaves_out_half_of_the_kinds_that_a_fault_picks_among() {
 }
 
 #[test]
-fn slow_disks_and_narrow_links_have_longer_for_the_first_answer() {
+fn slow_disks_and_low_bandwidth_raise_the_limit_for_the_first_answer() {
     let usual = |change: fn(&mut Plan)| {
         let mut plan = samples::plan(3);
         change(&mut plan);

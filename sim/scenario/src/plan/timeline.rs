@@ -1,8 +1,9 @@
-//! The nemesis written out: a fault every now and then from the start to the heal, each with its
-//! time, its length and its victims. A hold ends at the heal at the latest.
+//! Expands the nemesis into a schedule of faults, each with a start time, a duration and targets.
+//! Every fault starts before the heal, and ends at the heal at the latest.
 //!
-//! The times come from one stream, and each fault from a stream of its own place: a change of one
-//! fault's kind does not move the others. A fault is numbered by its place, above those of the script.
+//! The start times come from one random stream. Each fault has its own stream, keyed by its
+//! position in the schedule, so changing one fault does not affect the others. Faults are numbered
+//! by position, above the faults of the script.
 
 use synod_adapter::ids::FaultNumber;
 use synod_adapter::time::{Instant, Span};
@@ -13,8 +14,8 @@ use crate::plan::Timed;
 use crate::plan::dice::{Dice, Place};
 use crate::plan::faults::Targets;
 
-/// Draws the faults up to the heal, numbered from `above`. What the budget does not allow is left
-/// out; its time passes.
+/// Draws the faults up to the heal, numbered from `above + 1`. A fault that the corruption budget
+/// or the cluster size rules out leaves a gap in the schedule.
 #[must_use]
 pub fn draw(
     nemesis: &Nemesis,
@@ -26,8 +27,8 @@ pub fn draw(
     draw_with_entries(nemesis, targets, heal, above, dice).0
 }
 
-/// As [`draw`], and also returns the number of every draw with the index of its entry in
-/// `nemesis.faults`. That includes the draws that were left out.
+/// Like [`draw`], but also returns the number of every draw with the index of its entry in
+/// `nemesis.faults`. That includes the draws that were discarded.
 pub(super) fn draw_with_entries(
     nemesis: &Nemesis,
     targets: &Targets<'_>,
@@ -61,8 +62,8 @@ pub(super) fn draw_with_entries(
         let Some((index, drawn)) = drawn else {
             continue;
         };
-        let place = u16::try_from(number).expect("it is below the most");
-        let number = FaultNumber(above.0 + 1 + place);
+        let position = u16::try_from(number).expect("the loop bound is a u16");
+        let number = FaultNumber(above.0 + 1 + position);
         entries.push((number, *index));
         let hold = die.span(&drawn.hold).min(heal - at);
         if let Some(fault) = targets.draw(&drawn.fault, &mut die) {
@@ -81,25 +82,26 @@ pub(super) fn draw_with_entries(
     (timeline, entries)
 }
 
-/// The nemesis of a swarm: where a fault picks among kinds of messages, this seed has a half of them.
+/// Applies swarm testing to message faults: a fault that picks among kinds of message keeps a
+/// random half of them, rounded up.
 fn with_fewer_kinds(nemesis: &Nemesis, dice: &mut Dice) -> Nemesis {
     let mut fewer = nemesis.clone();
-    for (place, fault) in fewer.faults.iter_mut().enumerate() {
+    for (position, fault) in fewer.faults.iter_mut().enumerate() {
         if let Some(Kinds(kinds)) = fault.fault.kinds_mut() {
             let half = kinds.len().div_ceil(2);
-            *kinds = dice.at(Place::SwarmKinds, place).some(kinds, half);
+            *kinds = dice.at(Place::SwarmKinds, position).some(kinds, half);
         }
     }
     fewer
 }
 
-/// The faults that this seed has: all of them, but a swarm leaves each out with even odds. One is
-/// left in any case.
+/// Returns the nemesis entries that this seed uses, with their indexes. Swarm testing omits each
+/// with probability 1/2. If that omits all of them, all are used.
 fn some<'a>(nemesis: &'a Nemesis, dice: &mut Dice) -> Vec<(usize, &'a NemesisFault)> {
     let mut left = Vec::new();
-    for (place, fault) in nemesis.faults.iter().enumerate() {
-        if fault.weight > 0 && !dice.leaves_out(Place::Swarm, place, 2) {
-            left.push((place, fault));
+    for (position, fault) in nemesis.faults.iter().enumerate() {
+        if fault.weight > 0 && !dice.leaves_out(Place::Swarm, position, 2) {
+            left.push((position, fault));
         }
     }
     if left.is_empty() {
