@@ -1,12 +1,13 @@
-//! Tells the binary which build it is: the commit, and a hash of all sources that a run depends on.
+//! Embeds the scenarios and the build identity: the commit, and a hash of the sources that a run
+//! depends on.
 //!
-//! The hash decides whether two digests may be compared. It covers sources and locked dependencies,
-//! not the profile: debug and release are the same build. Outside a git checkout, or without git,
-//! the commit is `unknown` and the rest works.
+//! Digests are comparable only between builds with the same hash. The hash covers the sources and
+//! the locked dependencies but not the profile, so debug and release builds have the same hash.
+//! Outside a git checkout, or without git, the commit is `unknown`.
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "cargo speaks to build scripts through the environment"
+    reason = "cargo passes a build script its inputs in environment variables"
 )]
 
 use std::fs;
@@ -17,14 +18,14 @@ use std::process::Command;
 mod built_from;
 
 fn main() {
-    let crate_dir = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));
+    let crate_dir = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("set by cargo"));
     let root = crate_dir.parent().unwrap_or(&crate_dir);
     embed_scenarios(&crate_dir.join("library"));
-    let places = sources(root, &crate_dir);
+    let paths = sources(root, &crate_dir);
     let mut files = Vec::new();
-    for place in places.iter().filter(|place| place.exists()) {
-        println!("cargo:rerun-if-changed={}", place.display());
-        collect(place, &mut files);
+    for path in paths.iter().filter(|path| path.exists()) {
+        println!("cargo:rerun-if-changed={}", path.display());
+        collect(path, &mut files);
     }
     files.sort();
     let mut hash = Fnv::default();
@@ -48,22 +49,23 @@ fn main() {
     );
 }
 
-/// The sources and lock files that a run can depend on.
+/// Returns the source folders and lock files that a run can depend on.
 ///
-/// In the workspace these are the `src` folders of all published crates, which are the workspace dependencies with
-/// a path and a version. A package from a registry has only its own, and a lock file that pins the others.
+/// In the workspace, these are the `src` folders of all published crates, which are the workspace
+/// dependencies with both a path and a version. A package from a registry has only its own `src`,
+/// and a lock file that pins the other crates.
 fn sources(root: &Path, crate_dir: &Path) -> Vec<PathBuf> {
     let manifest = fs::read_to_string(root.join("Cargo.toml")).unwrap_or_default();
     let published = manifest
         .lines()
         .filter(|line| line.starts_with("synod-") && line.contains("version"));
     let folders = published.filter_map(|line| line.split_once("path = \"")?.1.split('"').next());
-    let mut places: Vec<_> = folders
+    let mut paths: Vec<_> = folders
         .map(|folder| root.join(folder).join("src"))
         .collect();
-    if places.contains(&crate_dir.join("src")) {
-        places.push(root.join("Cargo.lock"));
-        places
+    if paths.contains(&crate_dir.join("src")) {
+        paths.push(root.join("Cargo.lock"));
+        paths
     } else {
         vec![crate_dir.join("src"), crate_dir.join("Cargo.lock")]
     }
@@ -94,22 +96,22 @@ fn embed_scenarios(folder: &Path) {
     scenarios.sort();
     let entry = |(name, file): &(String, PathBuf)| format!("({name:?}, include_str!({file:?})),\n");
     let entries: String = scenarios.iter().map(entry).collect();
-    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("set by cargo"));
     fs::write(out.join("scenarios.rs"), format!("&[\n{entries}]")).expect("OUT_DIR is writable");
 }
 
-/// All files below a place.
-fn collect(place: &Path, files: &mut Vec<PathBuf>) {
-    if let Ok(entries) = fs::read_dir(place) {
+/// Appends all files at or below `path` to `files`.
+fn collect(path: &Path, files: &mut Vec<PathBuf>) {
+    if let Ok(entries) = fs::read_dir(path) {
         for entry in entries.flatten() {
             collect(&entry.path(), files);
         }
-    } else if place.is_file() {
-        files.push(place.to_owned());
+    } else if path.is_file() {
+        files.push(path.to_owned());
     }
 }
 
-/// The commit that is checked out, and a wish to be run again when it changes.
+/// Returns the checked-out commit, and tells cargo to re-run this script when it changes.
 fn commit(root: &Path) -> Option<String> {
     for name in ["HEAD", "logs/HEAD"] {
         let path = root.join(git(root, &["rev-parse", "--git-path", name])?);
@@ -117,7 +119,7 @@ fn commit(root: &Path) -> Option<String> {
             println!("cargo:rerun-if-changed={}", path.display());
         }
     }
-    // A package inside somebody else's repository must not claim that one's commit.
+    // A package unpacked inside another repository must not report that repository's commit.
     git(root, &["ls-files", "--error-unmatch", "Cargo.toml"])?;
     git(root, &["rev-parse", "--short=12", "HEAD"])
 }
@@ -133,7 +135,7 @@ fn git(root: &Path, arguments: &[&str]) -> Option<String> {
     (output.status.success() && !text.is_empty()).then_some(text)
 }
 
-/// FNV-1a, 64 bits: enough to tell builds apart, and no dependency.
+/// 64-bit FNV-1a, which is enough to distinguish builds and needs no build dependency.
 struct Fnv(u64);
 
 impl Default for Fnv {

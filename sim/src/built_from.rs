@@ -29,7 +29,7 @@ fn is_cargo_checkout(root: &Path) -> bool {
     cache.is_some_and(|it| it.ends_with("git/checkouts")) && root.join(".cargo-ok").exists()
 }
 
-/// The full commit hash, or else the short one that names the folder. Git need not be installed.
+/// Returns the full commit hash, or else the short hash in the folder's name. Needs no git binary.
 fn revision(root: &Path) -> Option<String> {
     let read = |name: &str| fs::read_to_string(root.join(".git").join(name.trim())).ok();
     let full = read("HEAD").and_then(|head| match head.strip_prefix("ref: ") {
@@ -41,7 +41,7 @@ fn revision(root: &Path) -> Option<String> {
     Some(full.as_deref().unwrap_or(short).trim().to_owned())
 }
 
-/// The upstream URL. The checkout's own remote is cargo's bare clone, `git/db/NAME`, whose
+/// Returns the upstream URL. The checkout's own remote is cargo's bare clone, `git/db/NAME`, whose
 /// `FETCH_HEAD` has lines of the form `HASH \t FLAG \t [branch 'x' of ]URL`.
 fn url(root: &Path) -> Option<String> {
     let name = root.parent()?.file_name()?;
@@ -61,23 +61,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_layouts_of_cargo_are_told_apart() {
-        let home = tempfile::tempdir().expect("a folder");
+    fn checkouts_packages_and_git_sources_are_distinguished() {
+        let home = tempfile::tempdir().expect("a temporary folder");
         let write = |file: &str, text: &str| {
             let file = home.path().join(file);
-            fs::create_dir_all(file.parent().expect("a parent")).expect("writes");
-            fs::write(file, text).expect("writes");
+            fs::create_dir_all(file.parent().expect("the file has a parent"))
+                .expect("the folder is writable");
+            fs::write(file, text).expect("the folder is writable");
         };
-        let of = |folder: &str| built_from(&home.path().join(folder));
-        assert_eq!(of("synod/sim"), "checkout");
+        let source_of = |folder: &str| built_from(&home.path().join(folder));
+        assert_eq!(source_of("synod/sim"), "checkout");
         write("registry/synod-sim-0.1.0/Cargo.toml.orig", "");
-        assert_eq!(of("registry/synod-sim-0.1.0"), "package");
+        assert_eq!(source_of("registry/synod-sim-0.1.0"), "package");
 
         let sim = "git/checkouts/synod-1a/8584578/sim";
         write("git/checkouts/synod-1a/8584578/.cargo-ok", "");
-        assert_eq!(of(sim), "git");
+        assert_eq!(source_of(sim), "git");
         write("git/db/synod-1a/FETCH_HEAD", "ab\t\tfile:///a b/synod\n");
-        assert_eq!(of(sim), "git 8584578 file:///a b/synod");
+        assert_eq!(source_of(sim), "git 8584578 file:///a b/synod");
         write(
             "git/checkouts/synod-1a/8584578/.git/HEAD",
             "ref: refs/heads/master\n",
@@ -100,7 +101,7 @@ mod tests {
                 "git/db/synod-1a/FETCH_HEAD",
                 &format!("ab\tnot-for-merge\t{source}\n"),
             );
-            assert_eq!(of(sim), format!("git 85845783898 {url}"));
+            assert_eq!(source_of(sim), format!("git 85845783898 {url}"));
         }
     }
 }

@@ -1,9 +1,43 @@
 //! A deterministic simulation testing harness for consensus.
 //!
-//! The `synod` command is the whole of it. A package with an engine of your own has the same command by
-//! [`main!`] and its scenarios as tests by [`test!`]; what that takes is below.
+//! Synod runs the replicas of an engine in one thread, on a simulated network, disks and clocks. It
+//! injects partitions, crashes, corruption and other faults, and checks linearizability, protocol
+//! invariants and liveness. A run depends only on the build, the scenario and the seed, so every
+//! failure can be replayed and shrunk.
 //!
-#![doc = include_str!("../docs/engines.md")]
+//! This crate provides the `synod` command, and is the only dependency that an adapter for your own
+//! engine needs.
+//!
+//! # Run a scenario
+//!
+//! This runs two seeds of a built-in scenario against the built-in multi-Paxos engine. It panics
+//! with a failure summary if a run fails.
+//!
+//! ```
+//! use synod_sim::testing::{Settings, passes};
+//!
+//! passes(".", "safety/stale-read", 0..2, Settings::default());
+//! ```
+//!
+//! The [`test!`] macro wraps such a call in a `#[test]` function.
+//!
+//! # Test your own engine
+//!
+//! 1. Run `synod new-harness my-engine`. It generates a package with a small working adapter.
+//! 2. Replace the adapter's engine with yours. The [`adapter`] crate explains the traits to
+//!    implement, and the [`prelude`] imports them.
+//! 3. Run `cargo run --release -- sweep` in the package. [`main!`] gives it the whole `synod`
+//!    command, with your engine as the default.
+//!
+//! # Contents
+//!
+//! | Item | Purpose |
+//! |---|---|
+//! | [`adapter`], [`prelude`] | the traits that an engine implements, and a kit of reusable parts |
+//! | [`main!`], [`main_with`] | the `synod` command for your own engines |
+//! | [`test!`], [`testing`] | scenarios as `cargo test` tests |
+//! | [`builtin`] | the adapters that ship with Synod |
+//! | [`linearizability`] | the history checker, which also works without the simulator |
 
 #[cfg(test)]
 mod built_from;

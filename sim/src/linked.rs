@@ -1,15 +1,15 @@
-//! Hands the build identity and the embedded scenarios to the crates below.
+//! Passes the build identity and the embedded scenarios to the crates that this one depends on.
 //!
-//! Both change often. Submitting them at link time keeps those crates from being rebuilt, and works for programs
-//! that call into the simulator without going through [`main_with`](crate::main_with).
+//! Both change often. Submitting them at link time avoids rebuilding those crates, and also works
+//! for programs that call the simulator without going through [`main_with`](crate::main_with).
 
 use synod_scenario::embedded::{EmbeddedLibrary, Files};
 use synod_sweep::build::BuildInfo;
 
-/// The commit, or `unknown`.
+/// The commit that this build was made from, or `unknown`.
 pub const COMMIT: &str = env!("SYNOD_COMMIT");
 
-/// A hash of the sources and locked dependencies. The profile does not matter.
+/// A hash of the sources and locked dependencies. It is the same for every profile.
 pub const BUILD: &str = env!("SYNOD_BUILD");
 
 /// The name and the text of each file in `scenarios/`, sorted by name.
@@ -33,7 +33,7 @@ mod tests {
     use synod_scenario::embedded;
 
     #[test]
-    fn the_embedded_scenarios_are_those_of_the_folder() {
+    fn the_embedded_scenarios_match_the_scenarios_folder() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../scenarios");
         assert_eq!(embedded::files(), embedded::read_for_tests(folder));
     }

@@ -1,4 +1,4 @@
-//! What an adapter of an engine names: `use synod_sim::prelude::*`.
+//! The items that most adapters need. Import them with `use synod_sim::prelude::*`.
 
 pub use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 
