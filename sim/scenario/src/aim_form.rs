@@ -1,5 +1,5 @@
-//! The tables of the verbs that are aimed at messages. All of them say in the same four keys which
-//! messages they mean: `from`, `to`, `kind` and `nth`.
+//! The raw tables of the message faults. Each selects messages with the same four keys: `from`,
+//! `to`, `kind` and `nth`.
 
 use serde::Deserialize;
 
@@ -10,16 +10,16 @@ use crate::select::Select;
 use crate::units::{Count, Rate, Time};
 use crate::value::{Choice, Ranged};
 
-/// Which messages a verb means, as it stands in a file.
+/// The keys with which a message fault selects messages.
 #[derive(Clone, Copy, Debug)]
 pub struct AimForm<'a> {
-    /// Senders.
+    /// The senders.
     pub from: &'a Select,
-    /// Receivers.
+    /// The receivers.
     pub to: &'a Select,
-    /// Of which kinds.
+    /// The message kinds.
     pub kind: &'a Kinds,
-    /// Which of them, from 1; none: every one.
+    /// The position of the only affected message among the matches, from 1. `None` affects all.
     pub nth: Option<&'a Ranged<Count>>,
 }
 
@@ -28,23 +28,23 @@ macro_rules! aimed {
         form!(
             $(#[$doc])*
             $name {
-                /// Senders.
+                /// The senders.
                 #[serde(default = "all")]
                 from: Select,
-                /// Receivers.
+                /// The receivers.
                 #[serde(default = "all")]
                 to: Select,
-                /// Only messages of these kinds, as the subject describes them.
+                /// The message kinds, as the system under test names them.
                 #[serde(default)]
                 kind: Kinds,
-                /// Which of them, from 1; every one by default.
+                /// The position of the only affected message among the matches, from 1.
                 nth: Option<Ranged<Count>>,
                 $($fields)*
             }
         );
 
         impl $name {
-            /// Which messages it means.
+            /// Returns the keys that select messages.
             #[must_use]
             pub const fn aim(&self) -> AimForm<'_> {
                 AimForm {
@@ -59,35 +59,35 @@ macro_rules! aimed {
 }
 
 aimed!(
-    /// `lose` and `corrupt`.
+    /// The table of `lose` and `corrupt`.
     AimedRateForm {
-        /// How many of the messages; all by default.
+        /// The probability that a selected message is affected.
         #[serde(default = "certain")]
         rate: Ranged<Rate>,
     }
 );
 aimed!(
-    /// `duplicate`.
+    /// The table of `duplicate`.
     DuplicateForm {
-        /// How many of the messages; all by default.
+        /// The probability that a selected message is duplicated.
         #[serde(default = "certain")]
         rate: Ranged<Rate>,
-        /// The latest that a copy comes.
+        /// The longest extra delay of the copy.
         #[serde(default = "some_delay")]
         later: Ranged<Time>,
     }
 );
 aimed!(
-    /// `delay`.
+    /// The table of `delay`.
     DelayForm {
-        /// So much is added.
+        /// The extra delay.
         by: Ranged<Time>,
     }
 );
 aimed!(
-    /// `hold-back`.
+    /// The table of `hold-back`.
     HoldBackForm {
-        /// Until what happens.
+        /// The event that releases the messages.
         #[serde(default)]
         until: Choice<Until>,
     }

@@ -1,4 +1,4 @@
-//! What steps ask of clients and wait for, `invoke` and `expect`: from the file to the scenario.
+//! Validates the `invoke` and `expect` steps and converts them to the scenario model.
 
 use std::ops::Range;
 
@@ -43,9 +43,9 @@ impl Cast<'_> {
         if form.within.is_some() && form.r#for.is_some() {
             self.wrong(
                 place.clone(),
-                "both `within` and `for`",
-                "one of them",
-                "`within`: happens by then; `for`: holds throughout",
+                "an `expect` cannot have both `within` and `for`",
+                "conflicting keys",
+                "use `within` for a deadline, or `for` if the condition must stay true",
             );
         }
         if found.len() != 1 {
@@ -53,11 +53,11 @@ impl Cast<'_> {
                 "write one of leader, no-leader, value, caught-up, halted, ready, operations, lag";
             self.wrong(
                 place.clone(),
-                "an `expect` is about exactly one thing",
+                "an `expect` needs exactly one condition",
                 if found.is_empty() {
-                    "about nothing"
+                    "no condition"
                 } else {
-                    "about several"
+                    "several conditions"
                 },
                 help,
             );
@@ -70,17 +70,17 @@ impl Cast<'_> {
         })
     }
 
-    /// Rejects a wait for more operations than the clients ever invoke.
+    /// Reports an error if a step waits for more operations than the clients can invoke.
     fn can_be_asked(&mut self, count: &Ranged<Count>, place: &Range<usize>) {
         if self.extent == Extent::Part || self.pinned || count.max() <= self.operations {
             return;
         }
         self.wrong(
             place.clone(),
-            format!("{} operations are waited for", count.max()),
-            "never so many",
+            format!("the step waits for {} operations", count.max()),
+            "can never be reached",
             format!(
-                "the workload and the steps ask for {} at most: wait for fewer, or ask for more",
+                "the scenario invokes at most {}: wait for fewer, or raise `workload.operations`",
                 self.operations
             ),
         );
@@ -118,12 +118,12 @@ impl Cast<'_> {
                 new: text(&new),
             },
             ("get" | "delete" | "put" | "append" | "cas", ..) => {
-                let help = "put and append need a `value`, cas needs `new` (and `old`, unless the \
-                            key must be absent), get and delete need nothing more";
+                let help = "`put` and `append` take `value`; `cas` takes `new`, and `old` unless \
+                            the key must be absent; `get` and `delete` take none of these";
                 self.wrong(
                     place.clone(),
-                    format!("`{op}` with the wrong values"),
-                    "too many, or one is missing",
+                    format!("wrong arguments for `{op}`"),
+                    "a key is missing or not allowed",
                     help,
                 );
                 return None;
@@ -134,7 +134,7 @@ impl Cast<'_> {
                 self.wrong(
                     self.source.find(place.clone(), &op),
                     format!("`{op}` is not an operation"),
-                    "unknown",
+                    "unknown operation",
                     format!("{meant}allowed: append, cas, delete, get, put"),
                 );
                 return None;

@@ -1,4 +1,4 @@
-//! What steps ask of clients and wait for, as it stands in a file: `invoke` and `expect`.
+//! The raw tables of the `invoke` and `expect` steps.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,47 +13,47 @@ use crate::units::{Count, Time, Wrong};
 use crate::value::Ranged;
 
 form!(
-    /// `invoke`.
+    /// The table of `invoke`.
     InvokeForm {
-        /// `c1`.
+        /// The client's name, such as `c1`.
         client: String,
-        /// `get`, `put`, `append`, `cas` or `delete`.
+        /// The operation: `get`, `put`, `append`, `cas` or `delete`.
         op: String,
         /// The key.
         key: String,
-        /// What to put or append.
+        /// The value to put or append.
         value: Option<String>,
-        /// What a cas must find; absent: nothing there.
+        /// The value that a `cas` expects. `None` expects the key to be absent.
         old: Option<String>,
-        /// What a cas sets.
+        /// The value that a `cas` writes.
         new: Option<String>,
-        /// How it may end.
+        /// The allowed outcomes.
         #[serde(default)]
         expect: Endings,
-        /// Go on without waiting for it.
+        /// Whether the script continues without waiting for the outcome.
         #[serde(default)]
         background: bool,
     }
 );
 
-/// One way an operation may end.
+/// An allowed outcome of an invoked operation.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// `"ok"`.
+    /// `"ok"`: the operation succeeded.
     Ok,
-    /// `"absent"`: a get found nothing.
+    /// `"absent"`: a `get` found no value.
     Absent,
-    /// `{ value = ".." }`: a get found this.
+    /// `{ value = ".." }`: a `get` returned this value.
     Value(String),
-    /// `"timeout"`.
+    /// `"timeout"`: the client gave up, so the outcome is unknown.
     Timeout,
-    /// `"refused"`.
+    /// `"refused"`: the operation definitely failed.
     Refused,
-    /// `"mismatch"`.
+    /// `"mismatch"`: a `cas` found a value other than the expected one.
     Mismatch,
 }
 
-/// How an operation may end: one ending or a list.
+/// The allowed outcomes of an operation. An empty list allows any.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Endings(pub Vec<Ending>);
 
@@ -66,7 +66,7 @@ impl<'de> Deserialize<'de> for Endings {
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "an ending: \"ok\", \"timeout\", \"refused\", \"mismatch\", \"absent\", { \
+                    "an outcome: \"ok\", \"timeout\", \"refused\", \"mismatch\", \"absent\", { \
                      value = \"1\" }, or a list of them",
                 )
             }
@@ -97,9 +97,9 @@ impl<'de> Deserialize<'de> for Endings {
                 match (found.remove("value"), found.is_empty()) {
                     (Some(value), true) => Ok(Endings(vec![Ending::Value(value)])),
                     _ => Err(A::Error::custom(Wrong::new(
-                        "an ending of another kind",
-                        "no ending",
-                        "write { value = \"1\" } for what a get finds",
+                        "invalid outcome",
+                        "expected only the key `value`",
+                        "write { value = \"1\" } for the value that a `get` must return",
                     ))),
                 }
             }
@@ -110,52 +110,53 @@ impl<'de> Deserialize<'de> for Endings {
 }
 
 form!(
-    /// `expect`: one of the things to wait for, and `within` or `for`.
+    /// The table of `expect`: one condition, and optionally `within` or `for`.
     ExpectForm {
-        /// A leader among these.
+        /// One of these replicas is the leader.
         leader: Option<Select>,
-        /// No leader among these.
+        /// None of these replicas acts as leader.
         no_leader: Option<Select>,
-        /// A key has a value.
+        /// A read returns a given value.
         value: Option<ValueForm>,
-        /// These have applied everything.
+        /// These replicas have applied every slot that was committed when the step began.
         caught_up: Option<Select>,
-        /// These have halted.
+        /// These replicas have halted.
         halted: Option<Select>,
-        /// These take part.
+        /// These replicas are running and have finished recovery.
         ready: Option<Select>,
-        /// So many operations have been answered.
+        /// At least this many operations have been acknowledged.
         operations: Option<Ranged<Count>>,
-        /// A replica lacks so many slots.
+        /// A replica's disk lacks a given number of committed slots.
         lag: Option<LagForm>,
-        /// Happens by then.
+        /// The time within which the condition must become true.
         within: Option<Ranged<Time>>,
-        /// Holds throughout.
+        /// The time for which the condition must stay true.
         r#for: Option<Ranged<Time>>,
     }
 );
 
 form!(
-    /// `expect = { value = .. }`.
+    /// The table of `expect.value`.
     ValueForm {
-        /// The key.
+        /// The key to read.
         key: String,
-        /// Its value; absent: nothing there.
+        /// The expected value. `None` expects the key to be absent.
         is: Option<String>,
     }
 );
 
 form!(
-    /// `expect = { lag = .. }`.
+    /// The table of `expect.lag`.
     LagForm {
-        /// `r3`.
+        /// The replica.
         replica: Replica,
-        /// How many.
+        /// The number of committed slots that its disk lacks.
         slots: Slots,
     }
 );
 
-/// At least and at most so many slots; no end: or more. It is waited for, and not drawn from.
+/// An inclusive range of slot counts; `None` means no upper bound. Unlike other ranges in a
+/// scenario it is a condition, and no value is drawn from it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Slots(pub (u64, Option<u64>));
 
@@ -173,8 +174,8 @@ impl Slots {
     fn parse(text: &str) -> Result<Self, Wrong> {
         let help = "write \"20..all\" for 20 or more, or both ends: \"0..3\"";
         let Some((low, high)) = text.split_once("..") else {
-            let title = format!("`{text}` is no range of slots");
-            return Err(Wrong::new(title, "how many more or fewer will do?", help));
+            let title = format!("`{text}` is not a range of slot counts");
+            return Err(Wrong::new(title, "expected MIN..MAX", help));
         };
         let end = |digits: &str| {
             let known = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -187,21 +188,21 @@ impl Slots {
         };
         match (low, high) {
             (Some(0), Some(None)) => Err(Wrong::new(
-                "every replica lacks 0 slots or more",
-                "always so",
+                "a lag of `0..all` slots is always true",
+                "matches every lag",
                 help,
             )),
             (Some(low), Some(high)) if high.is_none_or(|high: u64| low <= high) => {
                 Ok(Self((low, high)))
             }
             _ => {
-                let title = format!("`{text}` is no range of slots");
-                Err(Wrong::new(title, "unreadable", help))
+                let title = format!("`{text}` is not a range of slot counts");
+                Err(Wrong::new(title, "invalid range", help))
             }
         }
     }
 
-    /// As a file says it.
+    /// Formats a range as it is written in a scenario file.
     #[must_use]
     pub fn shown((low, high): (u64, Option<u64>)) -> String {
         match high {

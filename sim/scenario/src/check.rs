@@ -1,5 +1,5 @@
-//! Holds the parts of a scenario against each other: what passes here can be drawn for every seed
-//! without a panic, and what is drawn is a cluster that can exist.
+//! Validates the constraints between keys and builds the [`Scenario`]. A scenario that passes can
+//! be drawn for every seed without a panic.
 
 use std::collections::BTreeSet;
 
@@ -19,19 +19,19 @@ use crate::workload::{self, OPERATIONS_MAX};
 
 pub use crate::constants::{EVENTS, SEGMENT_UNIT};
 
-/// The heartbeat when a scenario names none, in nanoseconds; less where the election timeout is
-/// short.
+/// The default heartbeat interval, in nanoseconds. A plan lowers it to a third of the minimum
+/// election timeout.
 pub const HEARTBEAT: i64 = 25_000_000;
-/// The election timeout when a scenario names none, in nanoseconds.
+/// The default minimum and maximum election timeout, in nanoseconds.
 pub const ELECTION: (i64, i64) = (150_000_000, 300_000_000);
 
 /// The shortest scrub interval, in nanoseconds.
 const SCRUB_MIN: i64 = 1_000_000;
 
-/// Makes a scenario of a file, whose values are right one by one.
+/// Builds a scenario from a file whose individual values are valid.
 ///
 /// # Errors
-/// Everything that does not fit together.
+/// Returns every violated constraint between keys.
 pub fn check(name: &str, file: FileForm, source: &Source) -> Result<Scenario, Vec<Problem>> {
     check_with_warnings(name, file, source, &mut Vec::new())
 }
@@ -52,7 +52,7 @@ pub(super) fn check_with_warnings(
     }
 }
 
-/// What does not fit together in a file of which something is left out.
+/// Returns the violated constraints of a file from which invalid entries have been removed.
 #[must_use]
 pub fn check_partly(name: &str, file: FileForm, source: &Source) -> Vec<Problem> {
     checked(name, file, source, Extent::Part).1
@@ -70,10 +70,10 @@ fn checked(
         .replicas
         .as_ref()
         .map_or(Ranged::fixed(3), |replicas| replicas.get_ref().clone());
-    head(&file, &mut problems);
-    settings(&file, &mut problems);
-    length(&file, &mut problems);
-    clocks(&file, &replicas, &mut problems);
+    check_title_and_why(&file, &mut problems);
+    check_intervals(&file, &mut problems);
+    check_length(&file, &mut problems);
+    check_clocks(&file, &replicas, &mut problems);
     workload::check(&file, &mut problems);
     let clients = file
         .workload
@@ -83,12 +83,12 @@ fn checked(
         .nemesis
         .as_ref()
         .and_then(|nemesis| nemesis.get_ref().budget.clone());
-    let mut cast = Cast {
+    let mut converter = Cast {
         source,
         replicas: u8::try_from(replicas.min()).expect("the bounds of `replicas` are checked"),
         largest: u8::try_from(replicas.max()).expect("the bounds of `replicas` are checked"),
         clients: u16::try_from(clients).unwrap_or(u16::MAX),
-        operations: asked(&file),
+        operations: max_operations(&file),
         invoked: BTreeSet::new(),
         pinned: file.repro.is_some(),
         highest: match &file.nemesis {
@@ -99,26 +99,26 @@ fn checked(
         extent,
         problems: Vec::new(),
     };
-    let steps = cast.steps(std::mem::take(&mut file.step));
+    let steps = converter.steps(std::mem::take(&mut file.step));
     let nemesis_place = file.nemesis.as_ref().map(Spanned::span);
     let nemesis = file
         .nemesis
         .take()
-        .and_then(|nemesis| cast.nemesis(nemesis));
-    problems.append(&mut cast.problems);
-    let largest = cast.largest;
+        .and_then(|nemesis| converter.nemesis(nemesis));
+    problems.append(&mut converter.problems);
+    let largest = converter.largest;
     let mut overrides = Vec::new();
     for form in &file.overrides {
         match overrides::checked(form, largest) {
-            Ok(one) if overrides.iter().any(|other| one.names_as(other)) => {
+            Ok(new) if overrides.iter().any(|other| new.names_as(other)) => {
                 problems.push(Problem::at(
                     form.span(),
-                    "two overrides of one thing",
-                    "the second",
-                    "say in one of them all that is told, or give each its own `nth`",
+                    "two overrides have the same target",
+                    "second override",
+                    "merge them, or give each a different `nth`",
                 ));
             }
-            Ok(one) => overrides.push(one),
+            Ok(new) => overrides.push(new),
             Err(problem) => problems.push(problem),
         }
     }
@@ -149,36 +149,36 @@ fn checked(
         repro: file.repro,
     };
     let clean = problems.is_empty() && extent == Extent::Whole;
-    phases(&scenario, nemesis_place, &mut problems);
-    branches(&scenario, &mut problems);
-    strikes(&scenario, &mut problems);
-    core(&scenario, source, &mut problems);
+    check_phases(&scenario, nemesis_place, &mut problems);
+    check_branches(&scenario, &mut problems);
+    check_strikes(&scenario, &mut problems);
+    check_core(&scenario, source, &mut problems);
     if clean {
-        damage(&scenario, source, &mut problems);
-        purpose(&scenario, &mut problems);
+        check_fault_budget(&scenario, source, &mut problems);
+        check_not_vacuous(&scenario, &mut problems);
     }
     problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
     (scenario, problems)
 }
 
-fn head(file: &FileForm, problems: &mut Vec<Problem>) {
-    for (text, what) in [(&file.title, "title"), (&file.why, "why")] {
+fn check_title_and_why(file: &FileForm, problems: &mut Vec<Problem>) {
+    for (text, key) in [(&file.title, "title"), (&file.why, "why")] {
         if let Some(text) = text
             .as_ref()
             .filter(|text| text.get_ref().trim().is_empty())
         {
             problems.push(Problem::at(
                 text.span(),
-                format!("an empty `{what}`"),
-                "says nothing",
-                "a reader of a failing run sees this first: say it in a sentence",
+                format!("`{key}` is empty"),
+                "empty string",
+                "write one sentence that tells the reader of a failing run about this scenario",
             ));
         }
     }
 }
 
-/// So many operations clients are asked for at most, by the workload and by steps.
-fn asked(file: &FileForm) -> i64 {
+/// Returns the most operations that the workload and the script can invoke together.
+fn max_operations(file: &FileForm) -> i64 {
     let workload = file.workload.as_ref().map_or(0, |workload| {
         let operations = workload.get_ref().operations.as_ref();
         operations.map_or(400, |operations| operations.get_ref().max())
@@ -194,30 +194,30 @@ fn asked(file: &FileForm) -> i64 {
         .saturating_add(invoked)
 }
 
-/// As long as it is asked for, a run still has an end.
-fn length(file: &FileForm, problems: &mut Vec<Problem>) {
+/// Checks that `longer` is not set in a reproducer and keeps the operation count within its limit.
+fn check_length(file: &FileForm, problems: &mut Vec<Problem>) {
     let Some(longer) = &file.longer else { return };
     let operations = file.workload.as_ref().and_then(|workload| {
         let operations = workload.get_ref().operations.as_ref();
         operations.map(|operations| operations.get_ref().max())
     });
     let times = i64::from(*longer.get_ref());
-    let wrong = if file.repro.is_some() {
-        Some("a reproducer is as long as the run that it came from: leave this out".to_owned())
+    let help = if file.repro.is_some() {
+        Some("a reproducer has the length of its original run: remove `longer`".to_owned())
     } else if operations.unwrap_or(0) * times > OPERATIONS_MAX {
         Some(format!(
-            "a workload has up to {OPERATIONS_MAX} operations in all"
+            "`longer` times `workload.operations` must be at most {OPERATIONS_MAX}"
         ))
     } else {
         None
     };
-    problems.extend(wrong.map(|help| {
-        let title = format!("a run {times} times as long");
-        Problem::at(longer.span(), title, "not that long", help)
+    problems.extend(help.map(|help| {
+        let title = format!("the run cannot be made {times} times as long");
+        Problem::at(longer.span(), title, "not allowed", help)
     }));
 }
 
-fn settings(file: &FileForm, problems: &mut Vec<Problem>) {
+fn check_intervals(file: &FileForm, problems: &mut Vec<Problem>) {
     let (engine, cluster) = (&file.engine, &file.cluster);
     if let Some(scrub) = &engine.scrub
         && (1..SCRUB_MIN).contains(&scrub.get_ref().max())
@@ -225,9 +225,9 @@ fn settings(file: &FileForm, problems: &mut Vec<Problem>) {
     {
         problems.push(Problem::at(
             scrub.span(),
-            "files are read without a rest",
-            "too often",
-            "each time 64 KiB are read: write \"1ms\" or more, or 0 for never",
+            "the scrub interval is below 1ms",
+            "too short",
+            "write \"1ms\" or more, or \"0s\" to disable scrubbing",
         ));
     }
     let shortest = cluster
@@ -252,30 +252,29 @@ fn settings(file: &FileForm, problems: &mut Vec<Problem>) {
         .filter(|_| longest.saturating_mul(2) > shortest)
     {
         let title = format!(
-            "a heartbeat of {} against an election timeout of {}",
+            "a heartbeat of {} is too long for an election timeout of {}",
             show::<Time>(longest),
             show::<Time>(shortest)
         );
         let help = format!(
-            "a heartbeat is at most half of the shortest election timeout, or followers never \
-             rest: write at most \"{}\"",
+            "the heartbeat interval must be at most half the minimum election timeout: write \
+             at most \"{}\"",
             show::<Time>(shortest / 2)
         );
         problems.push(Problem::at(heartbeat.span(), title, "too long", help));
     }
 }
 
-fn clocks(file: &FileForm, replicas: &Ranged<Count>, problems: &mut Vec<Problem>) {
+fn check_clocks(file: &FileForm, replicas: &Ranged<Count>, problems: &mut Vec<Problem>) {
     let mut list = |length: usize, place| {
         let fits =
             replicas.min() == replicas.max() && usize::try_from(replicas.min()) == Ok(length);
         if !fits {
-            let help =
-                "a list has one entry for each replica, and then `cluster.replicas` is one number";
+            let help = "list one value per replica, and set `cluster.replicas` to a single number";
             problems.push(Problem::at(
                 place,
-                format!("a list of {length} clocks for another number of replicas"),
-                "does not fit",
+                format!("the list has {length} values, which is not the number of replicas"),
+                "wrong length",
                 help,
             ));
         }
@@ -292,7 +291,7 @@ fn clocks(file: &FileForm, replicas: &Ranged<Count>, problems: &mut Vec<Problem>
     }
 }
 
-fn phases(
+fn check_phases(
     scenario: &Scenario,
     nemesis: Option<std::ops::Range<usize>>,
     problems: &mut Vec<Problem>,
@@ -306,12 +305,12 @@ fn phases(
         let needed = at.get_ref().max().saturating_add(progress);
         if needed > end.get_ref().min() {
             let help = format!(
-                "the heal and its `progress-within` need {}: end later, or heal earlier",
+                "`heal.at` plus `heal.progress-within` is {}: raise `end.time`, or heal earlier",
                 show::<Time>(needed)
             );
             problems.push(Problem::at(
                 end.span(),
-                "the end comes before the cluster can have healed",
+                "the run ends before the progress deadline",
                 "too early",
                 help,
             ));
@@ -319,21 +318,21 @@ fn phases(
     }
     let Some(at) = &heal.at else { return };
     let most = scenario.numbered().room_above();
-    let chaos = at.get_ref().max().saturating_mul(scenario.longer.into());
+    let fault_phase = at.get_ref().max().saturating_mul(scenario.longer.into());
     if let (Some(random), Some(place)) = (&scenario.nemesis, nemesis)
-        && chaos / random.every.mean().max(1) > most.into()
+        && fault_phase / random.every.mean().max(1) > most.into()
     {
         problems.push(Problem::at(
             place,
-            "a nemesis of too many faults",
-            "too often for so long",
-            format!("at most {most} faults fit between the start and the heal"),
+            "the nemesis would inject too many faults",
+            "too many faults before the heal",
+            format!("the limit is {most} faults: raise `every`, or lower `heal.at` or `longer`"),
         ));
     }
 }
 
-/// The core exists, and is a majority.
-fn core(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
+/// Checks that the core is a majority of every possible cluster and names only existing replicas.
+fn check_core(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
     let replicas = scenario.replicas();
     let (smallest, largest) = (replicas.min(), replicas.max());
     if let Some(spanned) = &scenario.heal.core {
@@ -357,28 +356,28 @@ fn core(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
             let help = format!("write \"majority\", \"all\", or at most {smallest}");
             problems.push(Problem::at(
                 spanned.span(),
-                format!("a core of {size} in a cluster of {smallest}"),
-                "larger than the cluster",
+                format!("a core of {size} is larger than a cluster of {smallest}"),
+                "too large",
                 help,
             ));
         }
         if let Some(size) = size.filter(|size| *size < largest / 2 + 1) {
             let help = format!(
-                "a cluster of {largest} makes progress with {} or more: write \"majority\"",
+                "progress needs at least {} healed replicas: write \"majority\"",
                 largest / 2 + 1
             );
             problems.push(Problem::at(
                 spanned.span(),
-                format!("a core of {size} in a cluster of {largest}"),
-                "not a majority",
+                format!("a core of {size} is not a majority of a cluster of {largest}"),
+                "too small",
                 help,
             ));
         }
     }
 }
 
-/// What is damaged can be survived.
-fn damage(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
+/// Checks that corruption and disk loss affect only a minority of replicas, all outside the core.
+fn check_fault_budget(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
     if scenario.is_unlimited() {
         return;
     }
@@ -403,10 +402,10 @@ fn damage(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
                 let core = core.map_or(0..0, Spanned::span);
                 problems.push(Problem::at(
                     source.find(core, &node.to_string()),
-                    format!("the disk of `{node}` is damaged or lost, which is in the core"),
+                    format!("`{node}` is in the core, but a fault corrupts or erases its disk"),
                     "in the core",
-                    "what it lost may be lost for good, so nobody can rely on it in the end: leave it \
-                     out of `heal.core`",
+                    "a replica that lost durable data may never recover: remove it from \
+                     `heal.core`",
                 ));
             }
             i64::try_from(nodes.len()).unwrap_or(i64::MAX)
@@ -416,22 +415,22 @@ fn damage(scenario: &Scenario, source: &Source, problems: &mut Vec<Problem>) {
     let victims = i64::try_from(named.len()).unwrap_or(i64::MAX);
     if damaged && smallest > 1 && (spare < 1 || victims > spare) {
         let title = format!(
-            "damage beyond the redundancy budget: a cluster of {smallest} with a core of {healed} \
-             can lose {}",
+            "corruption exceeds the fault budget: a cluster of {smallest} with a core of {healed} \
+             can lose {} of its disks",
             spare.max(0)
         );
-        let help = "a replica may lose for good what is damaged or gone, and a quorum of others has to \
-                    know all: use more replicas, a smaller core, or fewer victims";
+        let help = "a majority must keep its data: use more replicas, a smaller core or fewer \
+                    corrupted replicas, or write budget = \"none\" in [nemesis]";
         let replicas = scenario.cluster.replicas.as_ref().map(Spanned::span);
         problems.push(match core.map(Spanned::span).or(replicas) {
-            Some(place) => Problem::at(place, title, "so many", help),
+            Some(place) => Problem::at(place, title, "too few replicas outside the core", help),
             None => Problem::of_file(title, help),
         });
     }
 }
 
-/// A run comes by its branches in the order in which they are listed.
-fn branches(scenario: &Scenario, problems: &mut Vec<Problem>) {
+/// Checks that `repro.branches` is in event order.
+fn check_branches(scenario: &Scenario, problems: &mut Vec<Problem>) {
     let listed = scenario.repro.as_ref();
     let Some(listed) = listed.and_then(|repro| repro.branches.as_ref()) else {
         return;
@@ -439,15 +438,15 @@ fn branches(scenario: &Scenario, problems: &mut Vec<Problem>) {
     if !listed.get_ref().is_sorted_by_key(|branch| branch.event) {
         problems.push(Problem::at(
             listed.span(),
-            "branches out of order",
-            "a run cannot go back",
-            "list them in the order of their events",
+            "`branches` is out of order",
+            "not sorted",
+            "sort the entries by `event`",
         ));
     }
 }
 
-/// A run comes by its strikes in the order in which they are listed, each at an event of its own.
-fn strikes(scenario: &Scenario, problems: &mut Vec<Problem>) {
+/// Checks that `repro.strikes` is in strictly increasing event order and names existing replicas.
+fn check_strikes(scenario: &Scenario, problems: &mut Vec<Problem>) {
     let listed = scenario.repro.as_ref();
     let Some(listed) = listed.and_then(|repro| repro.strikes.as_ref()) else {
         return;
@@ -456,50 +455,50 @@ fn strikes(scenario: &Scenario, problems: &mut Vec<Problem>) {
     if !pairs.all(|pair| pair[0].event < pair[1].event) {
         problems.push(Problem::at(
             listed.span(),
-            "strikes out of order",
-            "a run cannot go back",
-            "list them in the order of their events, at most one at each",
+            "`strikes` is out of order",
+            "not sorted",
+            "sort the entries by `event`, with at most one entry per event",
         ));
     }
     let replicas = scenario.replicas().min();
-    let strangers = listed.get_ref().iter().map(|strike| strike.replica);
-    for number in strangers.filter(|number| !(1..=replicas).contains(&i64::from(*number))) {
+    let numbers = listed.get_ref().iter().map(|strike| strike.replica);
+    for number in numbers.filter(|number| !(1..=replicas).contains(&i64::from(*number))) {
         problems.push(Problem::at(
             listed.span(),
             format!("there is no replica `r{number}`"),
             "unknown replica",
-            format!("the cluster has r1 to r{replicas}, which are 1 to {replicas} here"),
+            format!("the cluster has r1 to r{replicas}: write 1 to {replicas}"),
         ));
     }
 }
 
-/// Something is asked of the cluster, and what is expected can be judged.
-fn purpose(scenario: &Scenario, problems: &mut Vec<Problem>) {
-    let works = scenario.workload.as_ref().is_some_and(|workload| {
-        let some = |value: &Maybe<Ranged<Count>>| {
+/// Checks that clients invoke at least one operation, and that `at-least` comes with `fails`.
+fn check_not_vacuous(scenario: &Scenario, problems: &mut Vec<Problem>) {
+    let has_workload = scenario.workload.as_ref().is_some_and(|workload| {
+        let is_positive = |value: &Maybe<Ranged<Count>>| {
             value.as_ref().is_none_or(|value| value.get_ref().max() > 0)
         };
         let idle = workload.idle.as_ref().map_or(0, |idle| {
             let idle: BTreeSet<_> = idle.get_ref().0.iter().collect();
             i64::try_from(idle.len()).unwrap_or(i64::MAX)
         });
-        workload::clients(workload).max() > idle && some(&workload.operations)
+        workload::clients(workload).max() > idle && is_positive(&workload.operations)
     });
-    let asks = scenario
+    let has_invoke = scenario
         .steps
         .iter()
         .any(|step| matches!(step.verb, Verb::Invoke(_)));
-    if !works && !asks && scenario.repro.is_none() {
+    if !has_workload && !has_invoke && scenario.repro.is_none() {
         problems.push(Problem::of_file(
-            "nobody asks anything of the cluster",
-            "add a [workload], or a [[step]] with `invoke`: a run without operations shows nothing",
+            "the scenario has no client operations",
+            "add a [workload], or a [[step]] with `invoke`: a run without operations checks nothing",
         ));
     }
     if let (Some(least), None) = (&scenario.checks.at_least, &scenario.checks.fails) {
         problems.push(Problem::at(
             least.span(),
-            "`at-least` without `fails`",
-            "of what?",
+            "`at-least` requires `fails`",
+            "no expected failure",
             "name the check that is expected to fail: fails = \"linearizability\"",
         ));
     }

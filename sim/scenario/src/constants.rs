@@ -1,6 +1,7 @@
 //! Constants of the scenario format that both the errors and the warnings depend on.
 
-/// A segment's size in bytes is a multiple of this, the largest block that a disk writes atomically.
+/// A segment's size is a multiple of this many bytes: the largest block that a disk writes
+/// atomically.
 pub const SEGMENT_UNIT: i64 = 4 << 10;
 /// The default limit on the events of a run.
 pub const EVENTS: i64 = 5_000_000;

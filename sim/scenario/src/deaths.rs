@@ -1,5 +1,4 @@
-//! What a scenario says of where a process dies: in how many recoveries, or at which moment of what
-//! it does. The network can be cut at such a moment as well.
+//! Validates the `boundary` key of crashes and the `when` trigger of crashes and network faults.
 
 use std::ops::Range;
 
@@ -12,7 +11,7 @@ const WHEN: &str = "write when = { sends = \"accepted\" }, when = { between = [\
                     file = \"log\" }, when = { disk = \"rename\" }, or when = { moment = \"first-ack\" }";
 
 impl Cast<'_> {
-    /// Whether what is said of a death fits together.
+    /// Checks that a crash has at most one of `boundary` and `when`, and that its trigger is valid.
     pub(super) fn death(
         &mut self,
         at: &Choice<Boundary>,
@@ -22,29 +21,29 @@ impl Cast<'_> {
         if when.is_some() && *at != Choice::default() {
             self.wrong(
                 self.source.find(place.clone(), "when"),
-                "a `when` and a `boundary`",
-                "which of them?",
-                "a process dies at one of them: leave the other out",
+                "a crash cannot have both `when` and `boundary`",
+                "conflicting keys",
+                "both keys set the point of the crash: remove one",
             );
         }
         self.moment(when, place);
     }
 
-    /// Whether what is said of a moment is one.
+    /// Checks that a trigger has exactly one condition.
     pub(super) fn moment(&mut self, when: Option<&WhenForm>, place: &Range<usize>) {
         let Some(when) = when else { return };
         let place = self.source.find(place.clone(), "when");
-        let said = [
+        let conditions = [
             when.sends.is_some(),
             when.between.is_some(),
             when.disk.is_some(),
             when.moment.is_some(),
         ];
-        if said.into_iter().filter(|said| *said).count() != 1 {
+        if conditions.into_iter().filter(|is_set| *is_set).count() != 1 {
             self.wrong(
                 place.clone(),
-                "a moment is of a message or of a file, or has a name",
-                "none, or several",
+                "`when` needs exactly one of `sends`, `between`, `disk` and `moment`",
+                "no trigger, or several",
                 WHEN,
             );
         }

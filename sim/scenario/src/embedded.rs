@@ -15,7 +15,8 @@ pub type Files = &'static [(&'static str, &'static str)];
 
 /// The built-in scenarios. A program submits one value with `inventory::submit!`.
 pub struct EmbeddedLibrary {
-    /// The engine that the scenarios are written for. Their triggers and file names may not apply to another.
+    /// The engine that the scenarios are written for. Their triggers and file names may not apply
+    /// to another engine.
     pub subject: &'static str,
     /// Returns the scenarios.
     pub files: fn() -> Files,
@@ -27,13 +28,13 @@ fn library() -> Option<&'static EmbeddedLibrary> {
     inventory::iter::<EmbeddedLibrary>().next()
 }
 
-/// The built-in scenarios.
+/// Returns the built-in scenarios.
 #[must_use]
 pub fn files() -> Files {
     library().map_or(&[], |library| (library.files)())
 }
 
-/// The name of the engine that the built-in scenarios are written for.
+/// Returns the name of the engine that the built-in scenarios are written for.
 #[must_use]
 pub fn subject() -> Option<&'static str> {
     library().map(|library| library.subject)

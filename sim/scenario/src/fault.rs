@@ -1,40 +1,41 @@
-//! The fault kinds: what a scenario may inject, and on whom. Exhaustive matches lead a new kind
-//! from here through `plan` and `world`.
+//! The faults of a plan and their targets. `plan` and the simulator match on these types
+//! exhaustively, so the compiler lists every place that a new fault must be added to.
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::time::Span;
 
-/// Whom a step is about. Roles (`leader`) are resolved when the step runs, by the world; everything
-/// else is names once the plan is drawn.
+/// The target replicas of a step or fault in a plan. The simulator resolves roles such as
+/// [`Who::Leader`] when the step runs; all other selections are names once the plan is drawn.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Who {
     /// Every replica.
     All,
-    /// These replicas.
+    /// The named replicas.
     Nodes(Vec<Node>),
-    /// The replica that leads when the step runs; nobody when none does.
+    /// The most recent leader; no replica before the first election.
     Leader,
-    /// All replicas but the one that `Leader` named last in this run (or leads now).
+    /// All replicas except the one that `Leader` last resolved to, or else the most recent leader.
     Others,
-    /// The next after the leader, by number, that runs when the step runs.
+    /// The first running replica after the leader, in order of replica number.
     Follower,
-    /// Those of these that acknowledged the newest votes of a quorum; their proposer is none.
+    /// The listed replicas that acknowledged the newest slot accepted by a quorum, excluding its
+    /// proposer.
     Acknowledgers(Vec<Node>),
-    /// Those of these that did not; nor is their proposer one.
+    /// The listed replicas that did not acknowledge that slot, excluding its proposer.
     Laggards(Vec<Node>),
-    /// The only one whose disk still holds the newest chosen value of which that can be said; nobody
-    /// where there are others, or none.
+    /// The replica that holds the last intact copy of a chosen value (of the newest such value); no
+    /// replica if every chosen value has several copies or none.
     LastHolder,
 }
 
 impl Who {
-    /// Whether it goes by what replicas voted for.
+    /// Returns whether resolving this target requires tracking accept acknowledgements.
     #[must_use]
     pub const fn is_by_votes(&self) -> bool {
         matches!(self, Self::Acknowledgers(_) | Self::Laggards(_))
     }
 
-    /// Whether it goes by what is on the media.
+    /// Returns whether resolving this target requires reading the replicas' durable storage.
     #[must_use]
     pub const fn is_by_media(&self) -> bool {
         matches!(self, Self::LastHolder)
@@ -44,58 +45,57 @@ impl Who {
 /// One side of a partition: replicas and clients.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Side {
-    /// Replicas, by role or by name.
+    /// The replicas, by role or by name.
     pub replicas: Vec<Who>,
-    /// Clients.
+    /// The clients.
     pub clients: Vec<Client>,
 }
 
-/// How the network is cut. Clients that are on no side reach everybody, unless said otherwise.
+/// A network partition. A replica or client that is on no side keeps all its links.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Partition {
-    /// These sides cannot reach each other.
+    /// The listed sides cannot reach each other.
     Groups(Vec<Side>),
-    /// The replicas, in this order, are cut like this.
+    /// The links that a named shape cuts.
     Cut {
-        /// How.
+        /// The shape.
         cut: Cut,
-        /// All replicas.
+        /// All replicas, in the order in which they fill the positions of the shape.
         order: Vec<Node>,
-        /// Clients that are parted from the others together with the leader.
+        /// The clients on the leader's side.
         clients: Vec<Client>,
     },
 }
 
-/// A shape of a cut.
+/// The shape of a partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cut {
     /// A random minority (with a random share of the clients) against the rest.
     Halves,
-    /// The first half is not heard by the other, but hears it.
+    /// Messages from the first half to the second half are lost; the other direction works.
     OneWay,
     /// One random replica against the rest.
     IsolateOne,
-    /// The leader (the first one, as long as there is none), with a random share of the clients,
-    /// against the rest.
+    /// The leader, with a random share of the clients, against the rest. Before the first election
+    /// the first replica in the order takes the leader's position.
     IsolateLeader,
     /// The leader in the largest minority, with a random share of the clients, against the rest.
     LeaderInMinority,
     /// The replicas in a ring, each reaching only its two neighbours.
     Ring,
-    /// Two halves that only the first replica, in both, can talk across.
+    /// Two halves that cannot reach each other, and the first replica, which reaches both.
     Bridge,
-    /// Everybody reaches one hub (not the leader) and nobody else: quorum loss in Omni-Paxos'
-    /// terms.
+    /// Every replica reaches only one hub, which is not the leader (Omni-Paxos: quorum loss).
     Hub,
     /// The replicas in a line, each reaching only its neighbours.
     Chain,
-    /// Only the hub, which lags, reaches a majority; the leader is cut off (constrained election in
-    /// Omni-Paxos' terms).
+    /// As `Hub`, but the leader is cut off from the hub too (Omni-Paxos: constrained election).
     Constrained,
 }
 
 impl Cut {
-    /// Whether the leader is parted from the majority, as if somebody had named it.
+    /// Returns whether the shape separates the leader from the majority. [`Who::Others`] then
+    /// excludes that leader in later steps.
     #[must_use]
     pub const fn parts_leader(self) -> bool {
         matches!(
@@ -118,48 +118,49 @@ impl Cut {
         }
     }
 
-    /// Whether it parts clients as well, those on the leader's side.
+    /// Returns whether the shape puts clients on the leader's side.
     #[must_use]
     pub const fn parts_clients(self) -> bool {
         matches!(self, Self::IsolateLeader | Self::LeaderInMinority)
     }
 
-    /// Whether some clients can be drawn for the smaller or the leader's side.
+    /// Returns whether the plan draws clients for the smaller side or the leader's side.
     #[must_use]
     pub const fn draws_clients(self) -> bool {
         self.parts_clients() || matches!(self, Self::Halves)
     }
 
-    /// Whether it says nothing but who is on which side, so that a plan has the sides instead.
+    /// Returns whether the shape is only a split into sides, which a plan stores as
+    /// [`Partition::Groups`].
     #[must_use]
     pub const fn is_of_sides(self) -> bool {
         matches!(self, Self::Halves | Self::IsolateOne)
     }
 }
 
-/// How whole links misbehave, beyond what the network section says.
+/// A fault that affects every message on a link.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum LinkFault {
-    /// Nothing gets through until the hold ends; then everything does.
+    /// Messages are buffered until the fault ends, then delivered.
     Clog,
-    /// So much is added to every delay.
+    /// Every message is delayed by this much more.
     Slow(Span),
 }
 
-/// Which sectors of a disk are damaged.
+/// Selects the sectors that a disk fault corrupts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Spots {
-    /// How many.
+    /// The number of sectors.
     pub sectors: u8,
-    /// Only files whose name starts with this; all files when empty.
+    /// The prefix of the affected file names; empty for all files.
     pub files: String,
-    /// Only the last sectors of the last of these files, by name, that hold anything: a log's newest
-    /// records.
+    /// Whether to corrupt only the last non-empty sectors of the last matching file in name order.
+    /// In a log these hold the newest records.
     pub tail: bool,
 }
 
 impl Spots {
-    /// So many sectors, anywhere.
+    /// Selects `sectors` random sectors of any file.
     #[must_use]
     pub const fn anywhere(sectors: u8) -> Self {
         Self {
@@ -169,7 +170,7 @@ impl Spots {
         }
     }
 
-    /// The same, in files whose name starts with this.
+    /// Restricts the selection to files whose name starts with `files`.
     #[must_use]
     pub fn of(self, files: &str) -> Self {
         Self {
@@ -179,89 +180,87 @@ impl Spots {
     }
 }
 
-/// Which messages between replicas a fault is about.
+/// Selects the messages between replicas that a fault affects.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Aim {
-    /// Senders.
+    /// The senders.
     pub from: Who,
-    /// Receivers.
+    /// The receivers.
     pub to: Who,
-    /// Their kinds in the subject's description; empty: any.
+    /// The message kinds, as the system under test names them; empty for all kinds.
     pub kinds: Vec<String>,
-    /// Which of them, counted from 1 in the order in which they are sent from the beginning of the
-    /// fault on; none: every one.
+    /// The position of the only affected message among the matches sent since the fault began,
+    /// from 1. `None` affects every match.
     pub nth: Option<u32>,
 }
 
-/// What becomes of messages that a fault is aimed at.
+/// The effect of a fault on the messages that it selects.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum MessageFault {
-    /// They are lost with this probability, in parts per million.
+    /// Each message is lost with this probability, in parts per million.
     Lose(u32),
-    /// They come twice or more with this probability, in parts per million; the copies come up to
-    /// this much later.
+    /// Messages are delivered twice.
     Duplicate {
-        /// Parts per million.
+        /// The probability, in parts per million.
         ppm: u32,
-        /// The latest that a copy comes.
+        /// The longest extra delay of the copy.
         later: Span,
     },
-    /// Bits of them flip, or their ends are cut, with this probability in parts per million.
+    /// Each message has bits flipped or is truncated with this probability, in parts per million.
     Corrupt(u32),
-    /// They come so much later.
+    /// Messages are delayed by this much more.
     Delay(Span),
-    /// They are kept back until something happens.
+    /// Messages are withheld until an event occurs.
     HoldBack(Until),
 }
 
-/// Until when messages are kept back: until this happens next, or the fault ends. All but `End` and
-/// `Healed` go by the name of a milestone.
+/// The event that releases withheld messages. The end of the fault always releases them. Every
+/// variant except `End` and `Healed` corresponds to the milestone of the same name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Until {
-    /// The fault ends, by itself or by a heal.
+    /// The fault ends, because its hold expires or a heal ends it.
     #[default]
     End,
-    /// A replica leads that is not the one that led before.
+    /// A different replica becomes the leader.
     LeaderChanged,
-    /// The sender takes part again after a restart.
+    /// The sender is ready again after a restart.
     Rejoined,
-    /// The addressee asks the others to let it lead, at a ballot of its own that is new.
+    /// The receiver starts an election with a new ballot.
     Campaigned,
-    /// The addressee leads, at a ballot of its own that is new.
+    /// The receiver becomes the leader with a new ballot.
     Elected,
-    /// A partition, or a fault of links, ends.
+    /// A partition or a link fault ends.
     Healed,
 }
 
-/// What survives of unsynced data at a power loss.
+/// The part of the unsynced data that survives a power loss.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Keep {
-    /// Any subset of the unsynced sectors and names, drawn.
+    /// A random subset of the unsynced sectors and directory entries.
     #[default]
     Any,
-    /// Nothing that was not synced.
+    /// No unsynced data.
     Nothing,
-    /// Everything.
+    /// All unsynced data.
     Everything,
 }
 
-/// What becomes of the replicas outside the core when the fault phase is over: whatever ails them
-/// does so for good.
+/// The permanent fault of the replicas outside the core after the fault phase.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Outside {
-    /// They are down.
+    /// The replicas stay down.
     #[default]
     Gone,
-    /// They run, and nothing reaches them.
+    /// The replicas run but receive no messages.
     Deaf,
-    /// They run, and nobody hears them.
+    /// The replicas run but all their messages are lost.
     Mute,
-    /// They run, and are linked to a single member of the core, as the ends of a chain are.
+    /// The replicas run, and each reaches only one member of the core (and the clients).
     Chained,
 }
 
 impl Outside {
-    /// In a word.
+    /// Returns the value of `heal.others` that selects this variant.
     #[must_use]
     pub const fn ailment(self) -> &'static str {
         match self {
@@ -273,210 +272,208 @@ impl Outside {
     }
 }
 
-/// How much of what replicas made durable may be damaged or lost.
+/// The limit on corruption and loss of durable data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum DamageBudget {
-    /// A minority of victims, outside the core: everything must be survived.
+    /// Only a minority of replicas, all outside the core, is affected. The cluster must recover.
     #[default]
     Survivable,
-    /// Anybody's, as long as some redundancy reveals it. Once something is damaged, whoever is asked may be
-    /// silent and no stall counts; nobody may lie.
+    /// Any replica may be affected, by detectable corruption only. After the first corruption the
+    /// cluster may stall, but it must not give a wrong answer.
     None,
 }
 
-/// Where in a step a process dies.
+/// The point in a replica's execution at which it crashes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub enum Boundary {
-    /// At once, between steps.
+    /// Immediately, between two inputs.
     #[default]
     Now,
-    /// In the next step that has outputs, after a drawn number of them.
+    /// While handling the next input that has outputs, after a random number of those outputs.
     InStep,
-    /// During the recoveries of the next boots, each time after a drawn number of disk operations.
+    /// Immediately, and again during the next recoveries, each time after a random number of disk
+    /// operations.
     InRecovery {
-        /// Of how many boots, one after the other.
+        /// The number of consecutive recoveries that crash.
         deaths: u8,
     },
-    /// Just before it next does this. What it asks for before that in the same step is done.
+    /// Just before the trigger's output. Earlier outputs for the same input take effect.
     Before(Moment),
 }
 
-/// Something that a process does.
+/// A trigger: an output that a replica is about to emit.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Moment {
-    /// It sends a message of one of these kinds to another replica; empty: of any.
+    /// A message of one of these kinds to another replica; empty for any kind.
     Send(Vec<String>),
-    /// It syncs a file that holds something unsynced, and whose name starts with this.
+    /// An fsync of a file that has unsynced data and whose name has this prefix.
     Sync(String),
-    /// It asks its disk for this, of a file whose name starts with that.
+    /// This disk operation on a file whose name has this prefix.
     Disk(DiskWork, String),
-    /// It sends another replica a vote with which those for a slot, at one ballot, are a quorum.
+    /// The accept acknowledgement that completes a quorum for a slot and ballot.
     CompletesQuorum,
-    /// It leads in another's place, and acknowledges something to a client for the first time since.
+    /// The first successful reply to a client from a leader that replaced another leader.
     FirstAck,
 }
 
-/// What a process asks its disk for, reads aside.
+/// A disk operation other than a read.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DiskWork {
-    /// A new file.
+    /// Creates a file.
     Create,
-    /// Bytes in a file.
+    /// Writes to a file.
     Write,
-    /// That a file is durable.
+    /// Fsyncs a file.
     Sync,
-    /// Another name for a file; either name counts.
+    /// Renames a file. A trigger matches the old or the new name.
     Rename,
-    /// That a file is gone.
+    /// Removes a file.
     Remove,
-    /// Another length of a file.
+    /// Changes the length of a file.
     Truncate,
-    /// That all names are durable.
+    /// Fsyncs the directory.
     SyncDir,
 }
 
 impl Boundary {
-    /// During the recovery of the next boot.
+    /// A crash during the next recovery only.
     pub const IN_RECOVERY: Self = Self::InRecovery { deaths: 1 };
 }
 
-/// A fault. With a `hold`, it ends (or the process comes back) when the hold does.
+/// A fault in a plan. When its hold expires the fault ends, and a crashed replica restarts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Fault {
-    /// Cut the network.
+    /// Partitions the network.
     Partition(Partition),
-    /// Make links misbehave. Links from `from` to `to`, replicas only.
+    /// Affects the links between replicas from `from` to `to`.
     Links {
-        /// Senders.
+        /// The senders.
         from: Who,
-        /// Receivers.
+        /// The receivers.
         to: Who,
-        /// How.
+        /// The effect on each link.
         fault: LinkFault,
     },
-    /// Do something to some of the messages between replicas.
+    /// Affects selected messages between replicas.
     Messages {
-        /// To which.
+        /// The selection of messages.
         aim: Aim,
-        /// What.
+        /// The effect on each selected message.
         fault: MessageFault,
     },
-    /// Kill the process; it restarts when the hold ends.
+    /// Kills processes. They restart when the hold expires.
     Kill {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// Where.
+        /// The point of the crash.
         boundary: Boundary,
     },
-    /// Cut the power; it comes back when the hold ends.
+    /// Cuts the power. The replicas restart when the hold expires.
     PowerLoss {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// What survives.
+        /// The part of the unsynced data that survives.
         keep: Keep,
-        /// Where.
+        /// The point of the crash.
         boundary: Boundary,
     },
-    /// An operator asks the replica to lead.
+    /// Tells replicas to start an election, as an operator would.
     Campaign(Who),
-    /// An operator asks the replica for a snapshot.
+    /// Tells replicas to take a snapshot, as an operator would.
     Snapshot(Who),
-    /// Stop scheduling the process; its deadlines pass meanwhile.
+    /// Pauses processes. Their clocks keep running.
     Pause(Who),
-    /// The same to a machine that is suspended as a whole: its clocks stand still until the process goes
-    /// on.
+    /// Pauses processes and stops their clocks, as suspending a virtual machine does.
     Suspend(Who),
-    /// Each step of the process takes so long: its outputs leave late, and what comes meanwhile
-    /// waits.
+    /// Makes each input take time to handle: outputs are delayed and further inputs queue.
     SlowCpu {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// The time of each step.
+        /// The time per input.
         by: Span,
     },
-    /// Syncs fail until the hold ends; of what they covered any part is lost, though it may read as
-    /// new.
+    /// Makes fsyncs fail. Any part of the data that a failed fsync covered may be lost, although
+    /// reads may still return it.
     SyncFailure {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// Parts per million of syncs that fail.
+        /// The probability that an fsync fails, in parts per million.
         ppm: u32,
     },
-    /// Writes fail with an I/O error, and so do changes of names, which may have taken place.
+    /// Makes writes and directory operations fail. A failed operation may still have taken effect.
     WriteFailure {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// Parts per million of writes that fail.
+        /// The probability that an operation fails, in parts per million.
         ppm: u32,
     },
-    /// Reads fail with an I/O error.
+    /// Makes reads fail with an I/O error.
     ReadFailure {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// Parts per million of reads that fail.
+        /// The probability that a read fails, in parts per million.
         ppm: u32,
     },
-    /// The disk is full until the hold ends.
+    /// Makes writes that need new space fail.
     DiskFull(Who),
-    /// Every disk operation takes so much longer.
+    /// Adds latency to every disk operation.
     SlowDisk {
-        /// Whose.
+        /// The target replicas.
         who: Who,
         /// The extra time of each operation.
         by: Span,
     },
-    /// Nothing completes on the disk until the hold ends.
+    /// Blocks all disk operations until the fault ends.
     DiskStall(Who),
-    /// Damage synced sectors on the media.
+    /// Corrupts durable sectors.
     BitRot {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// Which.
+        /// The sectors to corrupt.
         spots: Spots,
     },
-    /// Sectors on the media cannot be read any more, until they are written whole: latent errors,
-    /// which show when a recovery reads.
+    /// Makes durable sectors unreadable until they are fully overwritten (latent sector errors).
     SectorError {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// Which.
+        /// The sectors to make unreadable.
         spots: Spots,
     },
-    /// One of the next writes that are synced goes to another place, and its own place keeps what
-    /// it held. It is seen when the file has been synced again.
+    /// Sends one of the next writes to the wrong offset; the intended offset keeps its old data.
+    /// The corruption becomes visible after the file's next fsync.
     MisdirectedWrite(Who),
-    /// The disk is gone, and with it the process; an empty disk takes its place. The process comes
-    /// back to that when the hold ends.
+    /// Kills the process and replaces its disk with an empty one. The process restarts when the
+    /// hold expires.
     DiskLoss(Who),
-    /// The wall clock jumps by so many nanoseconds, either way.
+    /// Steps the wall clock forwards or backwards.
     ClockJump {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// By how much, in nanoseconds.
+        /// The signed size of the jump, in nanoseconds.
         by: i64,
     },
-    /// The clocks' rate changes, in parts per million of true time.
+    /// Changes the rate of the clocks.
     ClockDrift {
-        /// Whose.
+        /// The target replicas.
         who: Who,
-        /// The new rate error.
+        /// The new rate error, in parts per million of true time.
         ppm: i32,
     },
-    /// A partition, or a fault of links, that begins just before a replica next does this. It ends when its
-    /// hold does, whether it has begun or not.
+    /// A partition or link fault that starts when any replica fires the trigger. It ends when its
+    /// hold expires, even if the trigger never fired.
     Before(Moment, Box<Self>),
-    /// Writes that are in flight when a process is killed land later, perhaps after the next boot has read
-    /// the file. Without this fault they land at the kill or never.
+    /// Lets writes that are in flight at a kill land later, possibly after the restarted process
+    /// has read the file. Without this fault they land at the kill or never.
     LateWrites {
-        /// The replicas whose disks do this.
+        /// The target replicas.
         who: Who,
-        /// The longest time from the kill to the landing.
+        /// The longest time from the kill until a write lands.
         by: Span,
     },
 }
 
 impl Fault {
-    /// The moment that it waits for, if it does.
+    /// Returns the trigger that the fault waits for, if any.
     #[must_use]
     pub const fn moment(&self) -> Option<&Moment> {
         match self {
@@ -493,7 +490,7 @@ impl Fault {
         }
     }
 
-    /// What begins at its moment; itself where it waits for none.
+    /// Returns the fault inside [`Fault::Before`], or else `self`.
     #[must_use]
     pub const fn itself(&self) -> &Self {
         match self {
@@ -502,7 +499,7 @@ impl Fault {
         }
     }
 
-    /// The same, for a change of it.
+    /// Returns the fault inside [`Fault::Before`], or else `self`, mutably.
     #[must_use]
     pub const fn itself_mut(&mut self) -> &mut Self {
         match self {
@@ -511,7 +508,8 @@ impl Fault {
         }
     }
 
-    /// The kinds of messages that it is about; none: any, or no message at all.
+    /// Returns the message kinds that the fault or its trigger names. The slice is empty if the
+    /// fault matches every kind or does not involve messages.
     #[must_use]
     pub fn kinds(&self) -> &[String] {
         match (self, self.moment()) {
@@ -521,7 +519,8 @@ impl Fault {
         }
     }
 
-    /// How the names of the files begin that it is about; empty: any, or no file at all.
+    /// Returns the file name prefix that the fault or its trigger names. The prefix is empty if the
+    /// fault matches every file or does not involve files.
     #[must_use]
     pub fn files(&self) -> &str {
         match (self, self.moment()) {
@@ -531,7 +530,7 @@ impl Fault {
         }
     }
 
-    /// Whose process, disk or clock it is about; none for what links and messages suffer.
+    /// Returns the target of a process, disk or clock fault, and `None` for a network fault.
     #[must_use]
     pub const fn whose(&self) -> Option<&Who> {
         match self {
@@ -561,21 +560,21 @@ impl Fault {
         }
     }
 
-    /// Whether it means replicas in one of these ways.
+    /// Returns whether any of the fault's targets satisfies `predicate`.
     #[must_use]
-    pub fn means(&self, way: fn(&Who) -> bool) -> bool {
+    pub fn means(&self, predicate: fn(&Who) -> bool) -> bool {
         match self {
             Self::Partition(Partition::Groups(sides)) => {
-                sides.iter().any(|side| side.replicas.iter().any(way))
+                sides.iter().any(|side| side.replicas.iter().any(predicate))
             }
-            Self::Links { from, to, .. } => way(from) || way(to),
-            Self::Messages { aim, .. } => way(&aim.from) || way(&aim.to),
-            Self::Before(_, fault) => fault.means(way),
-            _ => self.whose().is_some_and(way),
+            Self::Links { from, to, .. } => predicate(from) || predicate(to),
+            Self::Messages { aim, .. } => predicate(&aim.from) || predicate(&aim.to),
+            Self::Before(_, fault) => fault.means(predicate),
+            _ => self.whose().is_some_and(predicate),
         }
     }
 
-    /// The name under which effects are counted, and the verb in a scenario.
+    /// Returns the fault's key in a scenario file, which is also the name of its effect counter.
     #[must_use]
     pub const fn kind(&self) -> &'static str {
         match self {

@@ -1,7 +1,6 @@
-//! The tables of the fault verbs, as they stand in a file.
+//! The raw tables of the partition, link, process, disk and clock faults.
 //!
-//! A verb is written as a table, or, where one selection says it all, as that selection alone:
-//! `pause = "leader"`.
+//! A fault whose only required key is `replicas` also has a short form: `pause = "leader"`.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -16,13 +15,13 @@ use crate::select::{Clients, Member, Replicas, Select};
 use crate::units::{Count, Drift, Offset, Rate, Time};
 use crate::value::{Choice, Ranged, Word};
 
-/// A verb's table, or its most telling value alone.
+/// A fault's table, which may be written as just the value of its `replicas` key.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Short<T>(pub T);
 
-/// What can be made of one selection.
+/// A table whose only required key is `replicas`.
 pub trait OfSelect: Sized {
-    /// The verb about these replicas, everything else as by default.
+    /// Returns the table with `replicas` set and every other key at its default.
     fn of(replicas: Select) -> Self;
 }
 
@@ -69,23 +68,23 @@ impl<'de, T: OfSelect + Deserialize<'de>> Deserialize<'de> for Short<T> {
     }
 }
 
-/// The clients that a cut parts from the others.
+/// The value of `partition.clients`: the clients on the leader's side, or on the smaller side.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Parted {
-    /// So many, drawn.
+    /// A random share of the workload's clients.
     Share(Share),
-    /// These.
+    /// The named clients.
     Named(Clients),
 }
 
-/// How many of the workload's clients.
+/// A share of the workload's clients.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Share {
-    /// All.
+    /// Every client.
     All,
-    /// Half of them, the larger half of an odd number.
+    /// Half of the clients, rounded up.
     Half,
-    /// None.
+    /// No client.
     None,
 }
 
@@ -106,7 +105,9 @@ impl<'de> Deserialize<'de> for Parted {
             type Value = Parted;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("\"half\", \"all\", \"none\", or a list of names beside an `order`")
+                f.write_str(
+                    "\"half\", \"all\", \"none\", or a list of clients together with `order`",
+                )
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Parted, E> {
@@ -144,7 +145,7 @@ macro_rules! of_select {
 }
 
 impl Word for Cut {
-    const WHAT: &'static str = "a shape of a partition";
+    const WHAT: &'static str = "a partition shape";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("halves", Self::Halves),
         ("one-way", Self::OneWay),
@@ -163,7 +164,7 @@ pub(super) fn all() -> Select {
     Select::All
 }
 
-fn anywhere() -> Choice<bool> {
+fn disabled() -> Choice<bool> {
     Choice(vec![false])
 }
 
@@ -176,164 +177,164 @@ pub(super) fn some_delay() -> Ranged<Time> {
 }
 
 form!(
-    /// `partition`: a shape, or groups that cannot reach each other.
+    /// The table of `partition`, with either `shape` or `groups`.
     PartitionForm {
         /// A named shape.
         shape: Option<Choice<Cut>>,
-        /// The sides.
+        /// The sides, which cannot reach each other.
         groups: Option<Vec<Vec<Member>>>,
-        /// The replicas in the order that the shape goes by.
+        /// The replicas, in the order in which they fill the positions of the shape.
         order: Option<Replicas>,
-        /// The clients that are parted from the others together with the leader.
+        /// The clients on the leader's side, or on the smaller side of `halves`.
         clients: Option<Parted>,
-        /// At a moment of what replicas do.
+        /// The trigger that starts the partition.
         when: Option<WhenForm>,
     }
 );
 form!(
-    /// `when`: at a moment of what a process does.
+    /// The table of `when`: a trigger that fires just before a replica performs an action.
     WhenForm {
-        /// It is about to send a message of these kinds.
+        /// Fires before a message of one of these kinds is sent.
         sends: Option<Kinds>,
-        /// It is between these two: `write` and `sync`.
+        /// Fires before the fsync of unsynced data. The only valid value is `["write", "sync"]`.
         between: Option<Vec<String>>,
-        /// It is about to ask its disk for this.
+        /// Fires before this disk operation.
         disk: Option<Choice<DiskWork>>,
-        /// Of a file whose name starts with this.
+        /// Restricts `between` and `disk` to files whose name has this prefix.
         file: Option<String>,
-        /// It is about to do what has a name of its own.
+        /// Fires before this protocol event.
         moment: Option<Choice<Moment>>,
     }
 );
 form!(
-    /// `kill`.
+    /// The table of `kill`.
     KillForm {
-        /// Whose process.
+        /// The replicas to kill.
         replicas: Select,
-        /// Where it dies.
+        /// The point in a replica's execution at which it crashes.
         #[serde(default)]
         boundary: Choice<Boundary>,
-        /// How many recoveries in a row it does not survive.
+        /// The number of consecutive recoveries that crash.
         #[serde(default = "one")]
         deaths: Ranged<Count>,
-        /// At a moment of what it does.
+        /// The trigger of the crash.
         when: Option<WhenForm>,
     }
 );
 form!(
-    /// `power-loss`.
+    /// The table of `power-loss`.
     PowerLossForm {
-        /// Whose power.
+        /// The replicas that lose power.
         replicas: Select,
-        /// What survives of unsynced data.
+        /// The part of the unsynced data that survives.
         #[serde(default)]
         keep: Choice<Keep>,
-        /// Where it dies.
+        /// The point in a replica's execution at which it crashes.
         #[serde(default)]
         boundary: Choice<Boundary>,
-        /// How many recoveries in a row it does not survive.
+        /// The number of consecutive recoveries that crash.
         #[serde(default = "one")]
         deaths: Ranged<Count>,
-        /// At a moment of what it does.
+        /// The trigger of the crash.
         when: Option<WhenForm>,
     }
 );
 form!(
-    /// A verb that needs nothing but replicas.
+    /// The table of an action whose only key is `replicas`.
     TargetForm {
-        /// Whom.
+        /// The affected replicas.
         replicas: Select,
     }
 );
 form!(
-    /// `pause`.
+    /// The table of `pause`.
     PauseForm {
-        /// Whose process.
+        /// The replicas to pause.
         replicas: Select,
-        /// Whether its clocks stand still.
+        /// Whether their clocks stop as well.
         #[serde(default)]
         suspended: Choice<bool>,
     }
 );
 form!(
-    /// `sync-failure`, `write-failure`, `read-failure`.
+    /// The table of `sync-failure`, `write-failure` and `read-failure`.
     FailureForm {
-        /// Whose disk.
+        /// The replicas whose disk operations fail.
         replicas: Select,
-        /// How many of them fail; all by default.
+        /// The probability that an operation fails.
         #[serde(default = "certain")]
         rate: Ranged<Rate>,
     }
 );
 form!(
-    /// `slow-disk`, `slow-cpu` and `late-writes`.
+    /// The table of `slow-disk`, `slow-cpu` and `late-writes`.
     SlowForm {
-        /// Whose disk or process.
+        /// The affected replicas.
         replicas: Select,
-        /// The extra time of each operation, the time of each step, or the longest delay of a write.
+        /// The extra time per disk operation or per input, or the longest delay of a late write.
         #[serde(default = "some_delay")]
         by: Ranged<Time>,
     }
 );
 form!(
-    /// `bit-rot` and `sector-error`.
+    /// The table of `bit-rot` and `sector-error`.
     BitRotForm {
-        /// Whose disk: a number, or names.
+        /// The replicas whose disks are corrupted.
         replicas: Select,
-        /// How many sectors.
+        /// The number of sectors per replica.
         #[serde(default = "one")]
         sectors: Ranged<Count>,
-        /// Only files whose name starts with this.
+        /// Restricts the fault to files whose name has this prefix.
         #[serde(default)]
         files: String,
-        /// Only where the last of these files ends.
-        #[serde(default = "anywhere")]
+        /// Restricts the fault to the end of the last matching file.
+        #[serde(default = "disabled")]
         tail: Choice<bool>,
     }
 );
 form!(
-    /// `clock-jump`.
+    /// The table of `clock-jump`.
     ClockJumpForm {
-        /// Whose wall clock.
+        /// The replicas whose wall clocks jump.
         replicas: Select,
-        /// By how much.
+        /// The signed size of the jump.
         by: Ranged<Offset>,
     }
 );
 form!(
-    /// `clock-drift`.
+    /// The table of `clock-drift`.
     ClockDriftForm {
-        /// Whose clocks.
+        /// The replicas whose clocks drift.
         replicas: Select,
         /// The new rate error.
         rate: Ranged<Drift>,
     }
 );
 form!(
-    /// `clog`.
+    /// The table of `clog`.
     ClogForm {
-        /// Senders.
+        /// The senders.
         #[serde(default = "all")]
         from: Select,
-        /// Receivers.
+        /// The receivers.
         #[serde(default = "all")]
         to: Select,
-        /// At a moment of what replicas do.
+        /// The trigger that starts the fault.
         when: Option<WhenForm>,
     }
 );
 form!(
-    /// `slow-link`.
+    /// The table of `slow-link`.
     SlowLinkForm {
-        /// Senders.
+        /// The senders.
         #[serde(default = "all")]
         from: Select,
-        /// Receivers.
+        /// The receivers.
         #[serde(default = "all")]
         to: Select,
-        /// So much is added to every delay.
+        /// The extra delay of every message.
         by: Ranged<Time>,
-        /// At a moment of what replicas do.
+        /// The trigger that starts the fault.
         when: Option<WhenForm>,
     }
 );
@@ -350,10 +351,10 @@ of_select! {
     PauseForm { suspended: Choice::default() }
     FailureForm { rate: certain() }
     SlowForm { by: some_delay() }
-    BitRotForm { sectors: one(), files: String::new(), tail: anywhere() }
+    BitRotForm { sectors: one(), files: String::new(), tail: disabled() }
 }
 
-/// `partition`, as a table or as a shape's name alone.
+/// The value of `partition`: a table, or just the name of a shape.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PartitionVerb(pub PartitionForm);
 
@@ -365,7 +366,7 @@ impl<'de> Deserialize<'de> for PartitionVerb {
             type Value = PartitionVerb;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a shape of a partition, or a table with `shape` or `groups`")
+                f.write_str("a partition shape, or a table with `shape` or `groups`")
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<PartitionVerb, E> {

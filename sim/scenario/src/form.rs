@@ -1,5 +1,7 @@
-//! The sections of a scenario, as they stand in a file. Everything but `title` and `why` may be
-//! missing; what a missing value means is decided in `plan::draw`.
+//! The raw sections of a scenario file, as serde reads them.
+//!
+//! Each field corresponds to a key in `keys`, which has the full description. `plan::draw` supplies
+//! the defaults of missing values.
 
 use serde::Deserialize;
 use toml::Spanned;
@@ -16,65 +18,65 @@ use crate::units::{Count, Drift, Offset, Pace, Rate, Size, Time};
 use crate::value::{Bounds, Choice, PerReplica, Ranged, Shape};
 use crate::verbs::{NemesisFaultForm, StepForm};
 
-/// A value that may be missing, with its place.
+/// An optional value with its span in the source.
 pub type Maybe<T> = Option<Spanned<T>>;
 
 form!(
-    /// The whole file.
+    /// The top level of a scenario file.
     FileForm {
-        /// 1.
+        /// The format version.
         format: Maybe<i64>,
-        /// The file that this one is laid over.
+        /// The path of the file from which this file inherits.
         extends: Maybe<String>,
-        /// In a few words.
+        /// A one-line summary.
         title: Maybe<String>,
-        /// What it is there to show.
+        /// The purpose of the scenario.
         why: Maybe<String>,
-        /// How often the mix draws it, against the others.
+        /// The scenario's relative weight in the default suite.
         weight: Maybe<u32>,
-        /// Each seed leaves something out.
+        /// Whether each seed disables a random subset of faults and operations.
         swarm: Maybe<bool>,
-        /// How choices are made.
+        /// The strategy for random decisions.
         strategy: Maybe<Choice<Strategy>>,
-        /// So many times as long.
+        /// The multiplier of the run's length.
         longer: Maybe<u32>,
-        /// The engine under test, when it is not Synod, and its own settings.
+        /// The system under test and its engine-specific settings.
         subject: Maybe<SubjectForm>,
-        /// The cluster.
+        /// The `[cluster]` section.
         #[serde(default)]
         cluster: ClusterForm,
-        /// The engine's settings.
+        /// The `[engine]` section.
         #[serde(default)]
         engine: EngineForm,
-        /// The network's weather.
+        /// The `[network]` section.
         #[serde(default)]
         network: NetworkForm,
-        /// The disks.
+        /// The `[disk]` section.
         #[serde(default)]
         disk: DiskForm,
-        /// The clocks.
+        /// The `[clock]` section.
         #[serde(default)]
         clock: ClockForm,
-        /// What clients do on their own.
+        /// The `[workload]` section.
         workload: Maybe<WorkloadForm>,
-        /// The script.
+        /// The `[[step]]` entries.
         #[serde(default)]
         step: Vec<Spanned<StepForm>>,
-        /// Single decisions that go as they are told.
+        /// The `[[override]]` entries.
         #[serde(default, rename = "override")]
         overrides: Vec<Spanned<OverrideForm>>,
-        /// Random faults.
+        /// The `[nemesis]` section.
         nemesis: Maybe<NemesisForm>,
-        /// The end of the fault phase.
+        /// The `[heal]` section.
         #[serde(default)]
         heal: HealForm,
-        /// What must hold beyond the standing checks.
+        /// The `[checks]` section.
         #[serde(default)]
         checks: ChecksForm,
-        /// When the run ends at the latest.
+        /// The `[end]` section.
         #[serde(default)]
         end: EndForm,
-        /// Where a reproducer comes from.
+        /// The `[repro]` section.
         repro: Option<Repro>,
     }
 );
@@ -89,202 +91,202 @@ macro_rules! section {
 }
 
 section!(
-    /// `[cluster]`.
+    /// The `[cluster]` section: cluster size and protocol timeouts.
     ClusterForm {
-        /// How many replicas.
+        /// The number of replicas.
         replicas: Ranged<Count>,
-        /// Shortest and longest election timeout.
+        /// The minimum and maximum election timeout.
         election_timeout: Bounds,
-        /// Between heartbeats.
+        /// The heartbeat interval.
         heartbeat: Ranged<Time>,
-        /// Before an unanswered message is sent again.
+        /// The retransmission timeout.
         retransmit: Ranged<Time>,
     }
 );
 section!(
-    /// `[engine]`.
+    /// The `[engine]` section: settings that are passed to the system under test.
     EngineForm {
-        /// Undecided slots in flight.
+        /// The maximum number of uncommitted slots in flight.
         window: Ranged<Count>,
-        /// Commands in a batch.
+        /// The maximum number of commands in a batch.
         batch: Ranged<Count>,
-        /// How long a batch waits for company.
+        /// The longest time that a batch waits for more commands.
         batch_delay: Ranged<Time>,
-        /// Commands that wait for a place in the window.
+        /// The maximum number of commands that wait for room in the window.
         queue: Ranged<Count>,
-        /// Records that wait for the disk.
+        /// The number of unwritten log records at which a replica applies backpressure.
         backlog: Ranged<Count>,
-        /// Bytes of a log segment.
+        /// The size of a log segment.
         segment: Ranged<Size>,
-        /// So it is for a replica that has run before.
+        /// The size of a log segment after a replica has restarted.
         segment_after_restart: Ranged<Size>,
-        /// Bytes of values in a message.
+        /// The maximum payload of a message.
         message: Ranged<Size>,
-        /// Sessions kept.
+        /// The maximum number of client sessions.
         sessions: Ranged<Count>,
-        /// Slots between two snapshots.
+        /// The number of slots between snapshots.
         snapshot: Ranged<Count>,
-        /// Bytes of applied values between two snapshots.
+        /// The size of the values applied between snapshots.
         snapshot_bytes: Ranged<Size>,
-        /// Between two pieces of the files that are read to see whether they are intact.
+        /// The interval between scrub reads.
         scrub: Ranged<Time>,
     }
 );
 section!(
-    /// `[network]`.
+    /// The `[network]` section: latency and background network faults.
     NetworkForm {
-        /// One-way delay.
+        /// The one-way delay of a message.
         latency: Shape,
-        /// Bytes a second of each link.
+        /// The capacity of each link, in bytes per second.
         bandwidth: Ranged<Size>,
-        /// Lost.
+        /// The probability that a message is lost.
         loss: Ranged<Rate>,
-        /// Comes twice.
+        /// The probability that a message is duplicated.
         duplicate: Ranged<Rate>,
-        /// How much later a copy may come.
+        /// The longest extra delay of a duplicate.
         duplicate_later: Ranged<Time>,
-        /// Damaged.
+        /// The probability that a message is corrupted.
         corrupt: Ranged<Rate>,
-        /// Whether links, disks and clocks do what the subject relies on them not to do.
+        /// Whether faults may violate the assumptions that the system under test declares.
         beyond_contract: bool,
     }
 );
 section!(
-    /// `[disk]`.
+    /// The `[disk]` section.
     DiskForm {
-        /// Time of a read, write or name operation.
+        /// The latency of a read, a write or a directory operation.
         access: Shape,
-        /// Time of a sync.
+        /// The latency of an fsync.
         sync: Shape,
-        /// Bytes that a disk holds.
+        /// The capacity of each disk.
         capacity: Ranged<Size>,
-        /// Whether growing a file takes room for all of it.
+        /// Whether extending a file allocates its space at once.
         reserve: Choice<bool>,
-        /// Bytes that it writes as one.
+        /// The size of the unit that a disk writes atomically.
         block: Ranged<Size>,
     }
 );
 section!(
-    /// `[clock]`, drawn for each replica.
+    /// The `[clock]` section. Each value is drawn once per replica.
     ClockForm {
-        /// Rate error.
+        /// The clock's rate error.
         drift: PerReplica<Drift>,
-        /// The wall clock's offset.
+        /// The wall clock's offset from true time.
         offset: PerReplica<Offset>,
     }
 );
 section!(
-    /// `[workload]`.
+    /// The `[workload]` section: the random operations of clients.
     WorkloadForm {
-        /// How many clients.
+        /// The number of clients.
         clients: Ranged<Count>,
-        /// How many of them stay with one replica.
+        /// The number of clients that always try the same replica first.
         sticky: Ranged<Count>,
-        /// Operations of all together.
+        /// The total number of operations of all clients.
         operations: Ranged<Count>,
-        /// Keys.
+        /// The number of keys.
         keys: Ranged<Count>,
-        /// Operations that go to the first key.
+        /// The share of operations that go to one hot key.
         hot: Ranged<Rate>,
-        /// Clients among them that ask nothing.
+        /// The clients that invoke no operations.
         idle: Clients,
-        /// Relative weights of the operations.
+        /// The relative weights of the operation types.
         mix: MixForm,
-        /// Requests that a client has under way at once.
+        /// The number of concurrent requests per client.
         pipeline: Ranged<Count>,
-        /// Between an answer and the next request; in an open loop between requests.
+        /// The pause between a reply and the next request, or between requests in an open loop.
         think: Shape,
-        /// Requests a second of all clients together, in an open loop.
+        /// The total request rate of an open loop.
         rate: Ranged<Pace>,
-        /// Open loop.
+        /// Whether clients start requests without waiting for replies (an open loop).
         open: Choice<bool>,
-        /// An attempt is given up after this.
+        /// The time after which a client retries a request.
         attempt_timeout: Ranged<Time>,
-        /// A request is given up after this.
+        /// The time after which a client gives up on a request.
         patience: Ranged<Time>,
-        /// Requests that are sent to two replicas at once.
+        /// The share of requests that are sent to two replicas at once.
         duplicate: Ranged<Rate>,
-        /// Requests that are abandoned.
+        /// The share of requests that are abandoned as soon as they are sent.
         abandon: Ranged<Rate>,
-        /// Values are padded to this.
+        /// The size to which written values are padded.
         value_size: Ranged<Size>,
     }
 );
 
-/// `mix`: what is not named has weight 0.
+/// The table of `workload.mix`. An omitted operation has weight 0.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct MixForm {
-    /// Reads.
+    /// The weight of reads.
     pub get: u16,
-    /// Writes.
+    /// The weight of writes.
     pub put: u16,
-    /// Appends.
+    /// The weight of appends.
     pub append: u16,
-    /// Compare-and-sets.
+    /// The weight of compare-and-set operations.
     pub cas: u16,
-    /// Deletes.
+    /// The weight of deletes.
     pub delete: u16,
 }
 
 form!(
-    /// `[nemesis]`.
+    /// The `[nemesis]` section: random faults.
     NemesisForm {
-        /// Between two faults.
+        /// The interval between faults.
         every: Maybe<Ranged<Time>>,
-        /// How much may be damaged.
+        /// The limit on corruption and disk loss.
         budget: Maybe<Choice<DamageBudget>>,
-        /// What may happen.
+        /// The faults to draw from.
         #[serde(default)]
         fault: Vec<Spanned<NemesisFaultForm>>,
     }
 );
 section!(
-    /// `[heal]`.
+    /// The `[heal]` section: the end of the fault phase.
     HealForm {
-        /// When faults end.
+        /// The time at which all faults end.
         at: Ranged<Time>,
-        /// Who is healed.
+        /// The replicas that are healed.
         core: Core,
-        /// What becomes of the others.
+        /// The permanent fault of the replicas outside the core.
         others: Choice<Outside>,
-        /// The core must answer within this.
+        /// The deadline for progress after the heal.
         progress_within: Ranged<Time>,
-        /// And each client's first request within this, but for bad luck.
+        /// The deadline for each client's first reply after the heal.
         first_answer_within: Ranged<Time>,
     }
 );
 section!(
-    /// `[checks]`.
+    /// The `[checks]` section.
     ChecksForm {
-        /// Each must be reached.
+        /// The milestones that a sweep must reach.
         milestones: Vec<String>,
-        /// The check that must fail.
+        /// The check or failure class that is expected to fail.
         fails: String,
-        /// In at least so many runs.
+        /// The share of runs in which the expected failure must occur.
         at_least: Ranged<Rate>,
     }
 );
 section!(
-    /// `[end]`.
+    /// The `[end]` section: limits on a run.
     EndForm {
-        /// Virtual time.
+        /// The limit on simulated time.
         time: Ranged<Time>,
-        /// Events.
+        /// The limit on the number of events.
         events: i64,
     }
 );
 
-/// The replicas that are healed: `"majority"`, `"all"`, a number, or names.
+/// The value of `heal.core`: the replicas that are healed at the end of the fault phase.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Core {
-    /// The smallest majority.
+    /// A random majority of the smallest size.
     Majority,
-    /// Everybody.
+    /// Every replica.
     All,
-    /// So many.
+    /// This many random replicas.
     Count(u8),
-    /// These.
+    /// The named replicas.
     Nodes(Vec<synod_adapter::ids::Node>),
 }
 
@@ -298,8 +300,8 @@ impl<'de> Deserialize<'de> for Core {
 
         fn unknown(text: &str) -> Wrong {
             Wrong::new(
-                format!("`{text}` is not a core"),
-                "unknown",
+                format!("`{text}` is not a valid `core`"),
+                "unknown value",
                 "write \"majority\", \"all\", a number of replicas, or a list of names",
             )
         }
@@ -341,46 +343,46 @@ impl<'de> Deserialize<'de> for Core {
     }
 }
 
-/// Where a reproducer comes from and what it showed.
+/// The `[repro]` section: the origin and the outcome of the run that a reproducer repeats.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "kebab-case")]
 pub struct Repro {
     /// The scenario that the plan was drawn from.
     #[serde(default)]
     pub scenario: String,
-    /// The seed; it keys the run's choices.
+    /// The seed of the run's random decisions.
     pub seed: u64,
-    /// The engine under test.
+    /// The system under test.
     pub subject: Option<String>,
-    /// The planted bug.
+    /// The injected bug.
     pub bug: Option<String>,
-    /// The checks that judged; none: all of them.
+    /// The enabled checks. `None` enables all.
     pub only: Option<Vec<String>>,
-    /// Who of them judged, `all` or `client`; none: all.
+    /// The scope of the checks: `all` (the default), or `client` for black-box checks only.
     pub checks: Option<String>,
     /// The check that failed.
     pub check: Option<String>,
     /// The trace digest, 16 hexadecimal digits.
     pub digest: Option<String>,
-    /// The hash of the sources that it was found with.
+    /// The source hash of the build that found the failure.
     pub build: Option<String>,
-    /// What the plan was that had the digest: 16 hexadecimal digits, which another plan does not have.
+    /// The hash of the plan that produced `digest`, 16 hexadecimal digits.
     pub plan: Option<String>,
-    /// Where the run leaves the way of its seed.
+    /// The events at which the run's random decisions are reseeded.
     pub branches: Option<Spanned<Vec<Branch>>>,
-    /// Where replicas are struck.
+    /// The injected crashes.
     pub strikes: Option<Spanned<Vec<Strike>>>,
 }
 
 impl Repro {
-    /// Where the run leaves the way of its seed.
+    /// Returns the events at which the run's random decisions are reseeded.
     #[must_use]
     pub fn branches(&self) -> Vec<Branch> {
         let branches = self.branches.as_ref().map(Spanned::get_ref);
         branches.cloned().unwrap_or_default()
     }
 
-    /// Where replicas are struck.
+    /// Returns the injected crashes.
     #[must_use]
     pub fn strikes(&self) -> Vec<Strike> {
         let strikes = self.strikes.as_ref().map(Spanned::get_ref);

@@ -1,5 +1,5 @@
-//! Kinds of messages, as they stand in a file: `"accept"`, `["promise", "accepted"]`, `"any"`, or
-//! some of these to pick from. Whether there is such a kind is looked up elsewhere.
+//! Selections of message kinds: `"accept"`, `["promise", "accepted"]`, `"any"`, or a pick of these.
+//! `spelling` checks that the kinds exist.
 
 use std::fmt;
 
@@ -9,16 +9,16 @@ use serde::de::{Deserialize, Deserializer, Error, MapAccess, SeqAccess, Visitor}
 use crate::units::Wrong;
 use crate::value::Picks;
 
-/// Any kind of messages.
+/// The word that selects every message kind.
 pub const ANY: &str = "any";
 
-/// Whether a message of this kind is among those that are meant; an empty list means any.
-pub fn include(meant: &[String], kind: impl FnOnce() -> Option<&'static str>) -> bool {
-    meant.is_empty() || kind().is_some_and(|kind| meant.iter().any(|one| one == kind))
+/// Returns whether `selected` includes a message's kind. An empty list includes every message, and
+/// `kind` is then not called.
+pub fn include(selected: &[String], kind: impl FnOnce() -> Option<&'static str>) -> bool {
+    selected.is_empty() || kind().is_some_and(|kind| selected.iter().any(|name| name == kind))
 }
 
-/// Kinds of messages: one, a list, or `"any"`, which is an empty list here; or some of these to pick
-/// from.
+/// The options of a pick of message kinds. Each option is a list of kinds; `"any"` is the empty list.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Kinds(pub Vec<Vec<String>>);
 
@@ -37,7 +37,7 @@ impl<'de> Deserialize<'de> for Kinds {
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str(
-                    "kinds of messages such as \"accept\", [\"prepare\", \"accept\"] or \"any\"",
+                    "message kinds such as \"accept\", [\"prepare\", \"accept\"] or \"any\"",
                 )
             }
 
@@ -52,10 +52,10 @@ impl<'de> Deserialize<'de> for Kinds {
                     names.push(name);
                 }
                 if names.is_empty() {
-                    let help = "name a kind, or write kind = \"any\"";
+                    let help = "name a message kind, or write kind = \"any\"";
                     return Err(A::Error::custom(Wrong::new(
-                        "messages of no kind",
-                        "an empty list",
+                        "the list of message kinds is empty",
+                        "empty list",
                         help,
                     )));
                 }

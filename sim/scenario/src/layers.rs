@@ -1,8 +1,7 @@
-//! `extends`: a scenario whose sections are laid over those of another file, which may be laid over
-//! a third. Values are replaced, never mixed: within a section key by key, and lists (steps, faults,
-//! overrides) as a whole.
+//! Implements `extends`: merges a file with the chain of files that it inherits from.
 //!
-//! What says what a file is, and where a reproducer comes from, is its own and is not passed on.
+//! Sections are merged key by key. Values and lists (steps, faults, overrides) are replaced as a
+//! whole. The keys in [`OWN`] are not inherited.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -13,24 +12,23 @@ use crate::embedded;
 use crate::problem::{Problem, Source};
 use crate::units::Wrong;
 
-/// The most bytes that a scenario file may have.
+/// The maximum size of a scenario file, in bytes.
 pub const BYTES_MAX: u64 = 4 << 20;
 
-/// The most files that are laid over one another.
+/// The maximum number of files in an `extends` chain.
 pub const DEPTH_MAX: usize = 8;
 
-/// The key.
 const KEY: &str = "extends";
 
-/// What each file says for itself.
+/// The top-level keys that are not inherited.
 pub const OWN: [&str; 5] = ["format", "title", "why", KEY, "repro"];
 
-/// Where files are that others extend.
+/// The place where `extends` looks for files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Shelf {
-    /// On the disk.
+    /// The file system.
     Disk,
-    /// In the library that is built into the binary.
+    /// The library that is built into the program.
     Binary,
 }
 
@@ -43,97 +41,101 @@ impl Shelf {
                 let name = name.strip_prefix("scenarios/").unwrap_or(&name);
                 let found = embedded::files().iter().find(|(other, _)| *other == name);
                 found.map(|(_, text)| (*text).to_owned()).ok_or_else(|| {
-                    let help = "`synod scenario list` shows the scenarios that there are";
-                    Wrong::new("the library has no such scenario", "not there", help)
+                    let help = "`synod scenario list` lists the available scenarios";
+                    Wrong::new("the library has no such scenario", "not found", help)
                 })
             }
         }
     }
 }
 
-/// The text of a scenario file.
+/// Reads the text of a scenario file.
 ///
 /// # Errors
-/// It cannot be read, or is no text.
+/// Fails if the path is not a readable regular file of at most [`BYTES_MAX`] bytes of UTF-8.
 pub fn text(path: &Path) -> Result<String, Wrong> {
-    let wrong = |title: String, help: &str| Wrong::new(title, "not read", help);
+    let wrong = |title: String, help: &str| Wrong::new(title, "cannot be read", help);
     let unread = |error: std::io::Error| {
-        let help = "`synod scenario list` shows the scenarios that there are";
+        let help = "`synod scenario list` lists the available scenarios";
         wrong(format!("cannot read the scenario: {error}"), help)
     };
-    let size = std::fs::metadata(path).map_err(unread)?;
-    if size.is_dir() {
+    let metadata = std::fs::metadata(path).map_err(unread)?;
+    if metadata.is_dir() {
         let title = "this is a folder, not a scenario".to_owned();
         return Err(wrong(title, "name one of the files in it"));
     }
-    // A device has no end, and a pipe that nobody writes to has no beginning.
-    if !size.is_file() {
+    // Reading a device may never end, and opening a pipe may block forever.
+    if !metadata.is_file() {
         return Err(wrong(
             "this is a device or a pipe, not a scenario".to_owned(),
-            "name a file: what comes out of a pipe can be written to one first",
+            "write the scenario to a regular file first",
         ));
     }
-    if size.len() > BYTES_MAX {
+    if metadata.len() > BYTES_MAX {
         return Err(wrong(
-            format!("the file has {} bytes", size.len()),
+            format!("the file has {} bytes", metadata.len()),
             &format!("a scenario has at most {BYTES_MAX} bytes"),
         ));
     }
     String::from_utf8(std::fs::read(path).map_err(unread)?).map_err(|error| {
         wrong(
             format!("the scenario is not UTF-8: {error}"),
-            "TOML is UTF-8 text",
+            "save the file as UTF-8, which TOML requires",
         )
     })
 }
 
-/// The texts of the file at this path and of those that it extends, itself first. Each stands behind
-/// so many spaces that its places follow those of the one before; `source` knows which is where.
+/// Returns the text of a file, followed by the texts of the files that it extends. Each text is
+/// padded with leading spaces so that its spans follow those of the previous text; `source` maps
+/// the spans back to their files.
 ///
 /// # Errors
-/// A file that is not there, a circle, or too many.
+/// Fails if a file cannot be read, or if the chain has a cycle or more than [`DEPTH_MAX`] files.
 pub fn layers(
     source: &mut Source,
     path: &str,
     text: &str,
     shelf: Shelf,
 ) -> Result<Vec<String>, Problem> {
-    let mut paths = vec![plain(Path::new(path))];
+    let mut paths = vec![normalize(Path::new(path))];
     let mut texts = vec![text.to_owned()];
     while let Some((place, name)) = extended(texts.last().map_or("", String::as_str)) {
         let wrong = |title: String, label: &str, help: String| {
             Err(Problem::at(place.clone(), title, label, help))
         };
         let here = paths.last().map_or(Path::new(""), PathBuf::as_path);
-        let next = plain(&here.parent().unwrap_or(Path::new("")).join(&name));
+        let next = normalize(&here.parent().unwrap_or(Path::new("")).join(&name));
         let shown = next.display().to_string();
         if paths.contains(&next) {
-            let way: Vec<String> = paths
+            let chain: Vec<String> = paths
                 .iter()
                 .map(|path| path.display().to_string())
                 .collect();
             return wrong(
-                format!("a circle: {} and {shown} again", way.join(" extends ")),
-                "a file that was there before",
-                "take `extends` out of one of them".to_owned(),
+                format!(
+                    "`extends` forms a cycle: {} extends {shown}",
+                    chain.join(" extends ")
+                ),
+                "already in the chain",
+                "remove `extends` from one of these files".to_owned(),
             );
         }
         if paths.len() == DEPTH_MAX {
             return wrong(
-                format!("more than {DEPTH_MAX} files, each extending the next"),
-                "one too many",
-                "let it extend one further down, or write out what it says".to_owned(),
+                format!("the `extends` chain has more than {DEPTH_MAX} files"),
+                "too deep",
+                "extend a file further down the chain, or copy its keys here".to_owned(),
             );
         }
         let text = match shelf.text(&next) {
             Ok(text) => text,
             Err(why) => {
                 let help = format!(
-                    "`{shown}` was looked for: write the path from the folder of the file that \
-                     extends it, such as \"../safety/weather-3.toml\""
+                    "looked for `{shown}`: write a path relative to this file's folder, such as \
+                     \"../safety/weather-3.toml\""
                 );
                 return wrong(
-                    format!("the file `{name}` cannot be extended: {}", why.title),
+                    format!("cannot extend `{name}`: {}", why.title),
                     &why.label,
                     help,
                 );
@@ -150,12 +152,12 @@ pub fn layers(
 pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let base = |path: &PathBuf| {
         let (_, name) = extended(&text(path).ok()?)?;
-        Some(plain(&path.parent()?.join(name)))
+        Some(normalize(&path.parent()?.join(name)))
     };
     std::iter::successors(Some(path.to_owned()), base).take(DEPTH_MAX)
 }
 
-/// Which file this one extends, and where it says so.
+/// Returns the span and the value of the `extends` key.
 fn extended(text: &str) -> Option<(std::ops::Range<usize>, String)> {
     let (document, _) = DeTable::parse_recoverable(text);
     let value = document.get_ref().get(KEY)?;
@@ -163,24 +165,24 @@ fn extended(text: &str) -> Option<(std::ops::Range<usize>, String)> {
     Some((value.span(), name))
 }
 
-/// The path without detours.
-fn plain(path: &Path) -> PathBuf {
-    let mut plain = PathBuf::new();
+/// Removes `.` and `..` components without accessing the file system.
+fn normalize(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
     for part in path.components() {
         match part {
             Component::CurDir => {}
             Component::ParentDir
-                if matches!(plain.components().next_back(), Some(Component::Normal(_))) =>
+                if matches!(normal.components().next_back(), Some(Component::Normal(_))) =>
             {
-                plain.pop();
+                normal.pop();
             }
-            part => plain.push(part),
+            part => normal.push(part),
         }
     }
-    plain
+    normal
 }
 
-/// Writes `subject = "abd"` as the section that it is short for: so other sections and settings are laid over it.
+/// Expands `subject = "abd"` to a `[subject]` section, so that it merges key by key.
 pub fn write_out(document: &mut DeTable<'_>) {
     if let Some(subject) = document.get_mut("subject")
         && subject.get_ref().is_str()
@@ -194,19 +196,19 @@ pub fn write_out(document: &mut DeTable<'_>) {
     }
 }
 
-/// Lays a document over another.
+/// Merges two documents. The keys of `over` take precedence.
 pub fn lay<'i>(over: DeTable<'i>, under: DeTable<'i>) -> DeTable<'i> {
-    let mut laid = over;
+    let mut merged = over;
     for (key, value) in under {
         if OWN.contains(&key.get_ref().as_ref()) {
             continue;
         }
         match (
-            laid.get_mut(key.get_ref().as_ref()).map(Spanned::get_mut),
+            merged.get_mut(key.get_ref().as_ref()).map(Spanned::get_mut),
             value,
         ) {
             (None, value) => {
-                laid.insert(key, value);
+                merged.insert(key, value);
             }
             (Some(DeValue::Table(section)), value) => {
                 if let DeValue::Table(below) = value.into_inner() {
@@ -220,5 +222,5 @@ pub fn lay<'i>(over: DeTable<'i>, under: DeTable<'i>) -> DeTable<'i> {
             (Some(_), _) => {}
         }
     }
-    laid
+    merged
 }

@@ -1,5 +1,4 @@
-//! The scenarios that there are: a folder of TOML files, or the library that is built into the
-//! binary.
+//! Collections of scenarios: a folder of TOML files, or the library built into the program.
 
 use std::path::{Path, PathBuf};
 
@@ -11,43 +10,43 @@ use crate::names::Names;
 use crate::problem::{LoadError, Problem, Source};
 use crate::value::nearest;
 
-/// The folder that is used when it is there.
+/// The folder that replaces the built-in library if it exists in the current directory.
 pub const FOLDER: &str = "scenarios";
 
-/// A scenario and its file; of one that is built into the binary, the file that it was.
+/// A scenario with its file. A built-in scenario has its path in the project.
 pub type Located = (PathBuf, Scenario);
 
-/// Some scenarios, by name.
+/// A collection of scenario files, which are loaded by name on demand.
 #[derive(Clone, Debug)]
 pub struct Library {
     /// Sorted by name.
     entries: Vec<Entry>,
-    /// What they may name.
+    /// The names that the scenarios may refer to.
     known: Names,
 }
 
 #[derive(Clone, Debug)]
 struct Entry {
     name: String,
-    from: From,
+    origin: Origin,
 }
 
 #[derive(Clone, Debug)]
-enum From {
+enum Origin {
     File(PathBuf),
     Binary(&'static str),
 }
 
 impl Library {
-    /// All scenario files below a folder, or those built into the binary. They may use these names.
+    /// Opens the scenario files below `folder`, or the built-in library if it is `None`.
     ///
     /// # Errors
-    /// The folder cannot be read, or there is no scenario in it.
+    /// Fails if the folder cannot be read or has no scenario files.
     pub fn open(folder: Option<&Path>, names: &Names) -> Result<Self, LoadError> {
         let Some(folder) = folder else {
             let entries = embedded::files().iter().map(|(name, text)| Entry {
                 name: (*name).to_owned(),
-                from: From::Binary(text),
+                origin: Origin::Binary(text),
             });
             return Ok(Self {
                 entries: entries.collect(),
@@ -65,12 +64,12 @@ impl Library {
             return Err(LoadError::unreadable(
                 folder.display().to_string(),
                 "there is no scenario in this folder",
-                "scenarios are files that end in .toml",
+                "the name of a scenario file ends in .toml",
             ));
         }
         let entry = |(name, path)| Entry {
             name,
-            from: From::File(path),
+            origin: Origin::File(path),
         };
         let entries = files.into_iter().map(entry).collect();
         Ok(Self {
@@ -79,17 +78,16 @@ impl Library {
         })
     }
 
-    /// The folder `scenarios` of the current directory, or the built-in library where there is
-    /// none.
+    /// Opens the folder `scenarios` in the current directory, or else the built-in library.
     ///
     /// # Errors
-    /// As of [`Library::open`].
+    /// See [`Library::open`].
     pub fn standard(names: &Names) -> Result<Self, LoadError> {
         let folder = Path::new(FOLDER);
         Self::open(folder.is_dir().then_some(folder), names)
     }
 
-    /// All names, sorted.
+    /// Returns the names of the scenario files, sorted.
     #[must_use]
     pub fn names(&self) -> Vec<&str> {
         self.entries
@@ -98,29 +96,29 @@ impl Library {
             .collect()
     }
 
-    /// The files on disk; none for the built-in library.
+    /// Returns the files on disk; empty for the built-in library.
     pub fn files(&self) -> Vec<PathBuf> {
-        let file = |entry: &Entry| match &entry.from {
-            From::File(path) => Some(path.clone()),
-            From::Binary(_) => None,
+        let file = |entry: &Entry| match &entry.origin {
+            Origin::File(path) => Some(path.clone()),
+            Origin::Binary(_) => None,
         };
         self.entries.iter().filter_map(file).collect()
     }
 
-    /// The scenario of this name, the first if its file has several.
+    /// Loads the named scenario, or the first cell of its `[matrix]`.
     ///
     /// # Errors
-    /// There is none, or it is wrong.
+    /// Fails if the scenario does not exist or is invalid.
     pub fn get(&self, name: &str) -> Result<Scenario, LoadError> {
         self.all(name, &[]).map(|mut all| all.swap_remove(0))
     }
 
-    /// The scenarios of the file of this name, with overrides: one, or one for each cell of its
-    /// `[matrix]`. A name without its folder is enough where only one has it; with a cell's values it
-    /// means that one.
+    /// Loads the scenarios of the named file, one per cell of its `[matrix]`, and applies the
+    /// `--set` arguments in `sets`. The folder may be omitted from a unique name. A name with a
+    /// cell suffix selects only that cell.
     ///
     /// # Errors
-    /// There is none, or it or an override is wrong.
+    /// Fails if the scenario does not exist, or if it or an entry of `sets` is invalid.
     pub fn all(&self, name: &str, sets: &[String]) -> Result<Vec<Scenario>, LoadError> {
         self.load(name, sets).map(scenarios)
     }
@@ -128,7 +126,7 @@ impl Library {
     /// As [`all`](Self::all), and keeps the files and warnings.
     ///
     /// # Errors
-    /// As of [`all`](Self::all).
+    /// See [`all`](Self::all).
     pub fn load(&self, name: &str, sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
         let (name, cell) = cell_of(name);
         let name = name.strip_suffix(".toml").unwrap_or(name);
@@ -142,14 +140,14 @@ impl Library {
             (Some(entry), ..) | (None, Some(entry), None) => entry,
             _ => return Err(self.unknown(name)),
         };
-        let mut found = match &entry.from {
-            From::File(path) => load_with_warnings(path, sets, &self.known)?,
-            From::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,
+        let mut found = match &entry.origin {
+            Origin::File(path) => load_with_warnings(path, sets, &self.known)?,
+            Origin::Binary(text) => parse_with_warnings(&entry.name, text, sets, &self.known)?,
         };
         for Loaded { scenario, .. } in &mut found {
             scenario.name = format!("{}{}", entry.name, cell_of(&scenario.name).1);
         }
-        only(found, cell)
+        select_cell(found, cell)
     }
 
     fn unknown(&self, name: &str) -> LoadError {
@@ -165,37 +163,40 @@ impl Library {
                     .find(|name| name.rsplit('/').next() == Some(short))
             })
         });
-        let meant = if embedded::files().iter().any(|(own, _)| *own == name) {
+        let hint = if embedded::files().iter().any(|(own, _)| *own == name) {
             format!(
-                "it is one of those that are built in, which are used where there is no folder {FOLDER}/. "
+                "it is a built-in scenario, but the folder {FOLDER}/ replaces the built-in library; "
             )
         } else {
             near.map_or(String::new(), |near| format!("did you mean `{near}`? "))
         };
-        let help = format!("{meant}`synod scenario list` shows all {}", names.len());
+        let help = format!(
+            "{hint}`synod scenario list` shows all {} scenarios",
+            names.len()
+        );
         LoadError::new(
             Source::new(name, ""),
             vec![Problem::of_file(
-                format!("there is no scenario `{name}`, and no such file"),
+                format!("there is no scenario or file named `{name}`"),
                 help,
             )],
         )
     }
 }
 
-/// The scenarios that an argument of the command line means: a file, a folder, a name of the
-/// library, or one of its folders.
+/// Loads the scenarios that a command-line argument names: a file, a folder, or a scenario or
+/// folder of the standard library.
 ///
 /// # Errors
-/// It means nothing, or something in it is wrong.
+/// Fails if the argument matches nothing or a scenario is invalid.
 pub fn resolve(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
     resolve_with_warnings(argument, sets, names).map(scenarios)
 }
 
-/// As [`resolve`], with the file of each.
+/// As [`resolve`], and keeps each scenario's file.
 ///
 /// # Errors
-/// As of [`resolve`].
+/// See [`resolve`].
 pub fn located(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Located>, LoadError> {
     let found = resolve_with_warnings(argument, sets, names)?.into_iter();
     Ok(found.map(|loaded| (loaded.file, loaded.scenario)).collect())
@@ -204,7 +205,7 @@ pub fn located(argument: &str, sets: &[String], names: &Names) -> Result<Vec<Loc
 /// As [`resolve`], and keeps the files and warnings.
 ///
 /// # Errors
-/// As of [`resolve`].
+/// See [`resolve`].
 pub fn resolve_with_warnings(
     argument: &str,
     sets: &[String],
@@ -217,7 +218,7 @@ pub fn resolve_with_warnings(
             .file_name()
             .map(|name| name.to_string_lossy().into_owned())
             .filter(|name| name != FOLDER);
-        let mut found = all(&library, &library.names(), sets)?;
+        let mut found = load_each(&library, &library.names(), sets)?;
         for Loaded { scenario, .. } in &mut found {
             if let Some(inner) = inner.as_ref().filter(|_| !scenario.name.contains('/')) {
                 scenario.name = format!("{inner}/{}", scenario.name);
@@ -229,7 +230,7 @@ pub fn resolve_with_warnings(
     for (file, cell) in [(argument, ""), (file, cell)] {
         let file = Path::new(file);
         if file.exists() {
-            return only(load_with_warnings(file, sets, names)?, cell);
+            return select_cell(load_with_warnings(file, sets, names)?, cell);
         }
     }
     let library = Library::standard(names)?;
@@ -243,36 +244,35 @@ pub fn resolve_with_warnings(
     if inside.is_empty() {
         return library.load(name, sets);
     }
-    all(&library, &inside, sets)
+    load_each(&library, &inside, sets)
 }
 
-/// The scenarios of all these files.
-fn all(library: &Library, names: &[&str], sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
+fn load_each(library: &Library, names: &[&str], sets: &[String]) -> Result<Vec<Loaded>, LoadError> {
     let found = names.iter().map(|name| library.load(name, sets));
     let found: Result<Vec<_>, _> = found.collect();
     Ok(found?.into_iter().flatten().collect())
 }
 
-/// The name of a scenario's file, and behind it the cell of its matrix, if it is one.
+/// Splits a scenario name into the file's name and the suffix of a matrix cell, which may be empty.
 #[must_use]
 pub fn cell_of(name: &str) -> (&str, &str) {
     let file = name.rfind('/').map_or(0, |slash| slash + 1);
     let at = name[file..].rfind(matrix::AT).map(|at| file + at);
-    // Without a value it is a part of the file's name.
+    // An `@` that no `=` follows is part of the file's name.
     let at = at.filter(|at| name[*at..].contains('='));
     name.split_at(at.unwrap_or(name.len()))
 }
 
-/// The scenario of this cell, or all where none is named.
-fn only(mut found: Vec<Loaded>, cell: &str) -> Result<Vec<Loaded>, LoadError> {
+/// Keeps only the scenario of `cell`, or all scenarios if `cell` is empty.
+fn select_cell(mut found: Vec<Loaded>, cell: &str) -> Result<Vec<Loaded>, LoadError> {
     if cell.is_empty() {
         return Ok(found);
     }
     let known: Vec<String> = found.iter().map(|it| it.scenario.name.clone()).collect();
     found.retain(|it| cell_of(&it.scenario.name).1 == cell);
     if found.is_empty() {
-        let title = format!("there is no `{cell}` in its matrix");
-        let help = format!("there are: {}", known.join(", "));
+        let title = format!("the matrix has no cell `{cell}`");
+        let help = format!("available: {}", known.join(", "));
         return Err(LoadError::new(
             Source::new(cell_of(&known[0]).0, ""),
             vec![Problem::of_file(title, help)],
@@ -288,7 +288,7 @@ fn joined(path: &Path) -> String {
         .join("/")
 }
 
-/// The deepest folders that are looked into, so that a circle of links ends.
+/// The maximum depth of nested folders, which ends a cycle of symbolic links.
 const DEPTH_MAX: usize = 8;
 
 fn files(folder: &Path, depth: usize, found: &mut Vec<PathBuf>) -> std::io::Result<()> {
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_name_is_found_without_its_folder_and_a_wrong_one_is_guessed() {
+    fn short_name_resolves_and_misspelled_name_gets_a_suggestion() {
         let library = Library::open(None, &names()).unwrap();
         assert_eq!(library.get("weather-3").unwrap().name, "safety/weather-3");
         let error = library.get("weathr-3").unwrap_err().to_string();
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cell_of_a_matrix_goes_by_its_values() {
+    fn matrix_cell_is_selected_by_its_name() {
         let at = tempfile::tempdir().unwrap();
         let text = "format = 1\ntitle = \"t\"\nwhy = \"w\"\n[workload]\n[matrix]\ncluster.replicas = [3, 5]\n";
         std::fs::create_dir(at.path().join("a@b")).unwrap();
@@ -376,8 +376,8 @@ mod tests {
             found(&format!("{file}@cluster.replicas=5")).unwrap(),
             both[1..]
         );
-        let wrong = found(&format!("{file}@cluster.replicas=7")).unwrap_err();
-        assert!(wrong.to_string().contains(both[1]), "{wrong}");
+        let error = found(&format!("{file}@cluster.replicas=7")).unwrap_err();
+        assert!(error.to_string().contains(both[1]), "{error}");
         let library = Library::open(Some(at.path()), &names()).unwrap();
         let mix = super::super::mix::Mix::of(&library, &[]).unwrap();
         assert_eq!(mix.scenarios().len(), 2);

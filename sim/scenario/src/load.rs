@@ -1,7 +1,8 @@
-//! From a TOML file to a [`Scenario`], with overrides. Three stages: the TOML itself, and that of the
-//! files that it extends; keys and values one by one; and what does not fit together. Each tells all
-//! that it finds wrong, and what is wrong in one is left out for the next, so that a file's problems
-//! are told at once.
+//! Loads a TOML file into a [`Scenario`].
+//!
+//! Loading has three stages: parsing the file and the files that it extends, validating each key
+//! and value, and validating the constraints between keys. Invalid entries are removed before the
+//! third stage, so that one load reports as many errors as possible.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,11 +34,11 @@ pub struct Loaded {
     pub warnings: Vec<Warning>,
 }
 
-/// Reads the scenarios of a file: one, or one for each cell of its `[matrix]`. `sets` are overrides
-/// such as `network.loss=1%`; `names` are those that it may use.
+/// Loads the scenarios of a file: one, or one per cell of its `[matrix]`. `sets` are `--set`
+/// arguments such as `network.loss=1%`.
 ///
 /// # Errors
-/// The file cannot be read, or something in it (or in an override) is wrong.
+/// Fails if the file cannot be read, or if the file or an entry of `sets` is invalid.
 pub fn load_all(path: &Path, sets: &[String], names: &Names) -> Result<Vec<Scenario>, LoadError> {
     load_with_warnings(path, sets, names).map(scenarios)
 }
@@ -45,7 +46,7 @@ pub fn load_all(path: &Path, sets: &[String], names: &Names) -> Result<Vec<Scena
 /// As [`load_all`], and keeps the warnings.
 ///
 /// # Errors
-/// As of [`load_all`].
+/// See [`load_all`].
 pub fn load_with_warnings(
     path: &Path,
     sets: &[String],
@@ -53,7 +54,7 @@ pub fn load_with_warnings(
 ) -> Result<Vec<Loaded>, LoadError> {
     let shown = path.display().to_string();
     let text = layers::text(path)
-        .map_err(|wrong| LoadError::unreadable(&shown, wrong.title, wrong.help))?;
+        .map_err(|error| LoadError::unreadable(&shown, error.title, error.help))?;
     let mut found = read((&shown, Shelf::Disk), &name_of(path), &text, sets, names)?;
     // `shown` is lossy for a path that is not UTF-8.
     for loaded in &mut found {
@@ -62,19 +63,19 @@ pub fn load_with_warnings(
     Ok(found)
 }
 
-/// Reads the scenario of a file, the first if it has several.
+/// Loads the scenario of a file, or the first cell of its `[matrix]`.
 ///
 /// # Errors
-/// As of [`load_all`].
+/// See [`load_all`].
 pub fn load_file(path: &Path, sets: &[String], names: &Names) -> Result<Scenario, LoadError> {
     load_all(path, sets, names).map(first)
 }
 
-/// Reads the scenarios of a text. `name` is its name, such as `safety/stale-read`; what it extends is
-/// one of the library that is built in.
+/// Parses the scenarios of `text`, under a name such as `safety/stale-read`. `extends` is resolved
+/// in the built-in library.
 ///
 /// # Errors
-/// Something in it, or in an override, is wrong.
+/// Fails if the text or an entry of `sets` is invalid.
 pub fn parse_all(
     name: &str,
     text: &str,
@@ -95,10 +96,10 @@ pub fn parse_with_warnings(
     read((&path, Shelf::Binary), name, text, sets, names)
 }
 
-/// Reads the scenario of a text, the first if it has several.
+/// Parses the scenario of `text`, or the first cell of its `[matrix]`.
 ///
 /// # Errors
-/// As of [`parse_all`].
+/// See [`parse_all`].
 pub fn parse(
     name: &str,
     text: &str,
@@ -114,10 +115,11 @@ pub(super) fn scenarios(found: Vec<Loaded>) -> Vec<Scenario> {
 
 fn first(scenarios: Vec<Scenario>) -> Scenario {
     let mut scenarios = scenarios.into_iter();
-    scenarios.next().expect("a file has a scenario at least")
+    scenarios.next().expect("a file has at least one scenario")
 }
 
-/// The name of a scenario file: without its extension, with its folder unless that is `scenarios`.
+/// Returns the name of the scenario in a file: `FOLDER/STEM`, or `STEM` if the folder is
+/// `scenarios`.
 #[must_use]
 pub fn name_of(path: &Path) -> String {
     let stem = path
@@ -159,28 +161,28 @@ fn read(
         .map(|text| DeTable::parse_recoverable(text))
         .unzip();
     let broken: Vec<_> = broken.into_iter().flatten().collect();
-    let whole = broken
+    let is_usable = broken
         .iter()
         .all(|error| error.message() == "duplicate key");
     problems.extend(broken.iter().map(Problem::of_toml));
-    if !whole {
-        // What is read of broken TOML is a guess, and what is wrong with a guess says nothing.
+    if !is_usable {
+        // After a syntax error the document is a guess, so further errors would be misleading.
         return Err(LoadError::new(source, problems));
     }
     for document in &mut documents {
         write_out(document.get_mut());
     }
     let mut document = documents.remove(0);
-    let laid = std::mem::take(document.get_mut());
-    *document.get_mut() = documents.into_iter().fold(laid, |over, under| {
+    let own_keys = std::mem::take(document.get_mut());
+    *document.get_mut() = documents.into_iter().fold(own_keys, |over, under| {
         let mut under = under.into_inner();
         matrix::give_way(&mut under, &over);
         lay(over, under)
     });
     let cells = match matrix::cells(document.get_mut(), &overrides) {
         Ok(cells) => cells,
-        Err(wrong) => {
-            problems.extend(wrong);
+        Err(errors) => {
+            problems.extend(errors);
             vec![Cell::default()]
         }
     };
@@ -190,7 +192,7 @@ fn read(
         let name = format!("{name}{}", cell.name);
         let mut warnings = Vec::new();
         let found = (problems.clone(), &mut warnings);
-        let scenario = one(&name, document.clone(), &settings, names, &source, found);
+        let scenario = read_cell(&name, document.clone(), &settings, names, &source, found);
         warnings.sort_by_key(|warning| warning.place.as_ref().map(|place| place.start));
         match scenario {
             Ok(scenario) => Ok(Loaded {
@@ -212,7 +214,7 @@ fn read(
 
 /// Applies `settings` to a document and reads its scenario. `problems` are the errors found so far;
 /// warnings are appended to `warnings`.
-fn one<'i>(
+fn read_cell<'i>(
     name: &str,
     mut document: Spanned<DeTable<'i>>,
     settings: &[Setting<'i>],

@@ -1,8 +1,7 @@
-//! `[matrix]`: one file, and a scenario for each combination of the values that it lists.
+//! Implements `[matrix]`: expands a file into one scenario per combination of the listed values.
 //!
-//! Its tables are those of the file itself, and each key has a list of values where the file has one.
-//! A range or a pick is drawn anew by each seed; a matrix is for what every seed is to run with, and
-//! for what results are to tell apart.
+//! The matrix mirrors the tables of the file, with a list of values for each key. A range or pick
+//! gives each seed one value; a matrix runs every seed with every value and reports them apart.
 
 use std::ops::Range;
 
@@ -13,64 +12,71 @@ use crate::layers::OWN;
 use crate::problem::Problem;
 use crate::setting::Setting;
 
-/// The key.
+/// The name of the section.
 pub const KEY: &str = "matrix";
 
-/// The most combinations.
+/// The maximum number of combinations.
 pub const CELLS_MAX: usize = 256;
 
-/// What stands between a file's name and the values of a cell. No shell reads anything into it.
+/// Separates a file's name from the values of a cell. Shells give it no special meaning.
 pub const AT: char = '@';
 
-/// One combination.
+/// One combination of values.
 #[derive(Clone, Default, Debug)]
 pub struct Cell<'i> {
-    /// What it adds to the file's name: `@cluster.replicas=5,engine.batch=1`; nothing where there is
-    /// no matrix.
+    /// The suffix of the scenario's name, such as `@cluster.replicas=5,engine.batch=1`. Empty if
+    /// the file has no matrix.
     pub name: String,
-    /// What it lays on the file.
+    /// The values of the combination.
     pub settings: Vec<Setting<'i>>,
 }
 
 impl<'i> Cell<'i> {
-    /// Tells whose problems the ones before are, where that is not plain.
+    /// Returns a note that attributes the preceding errors to this cell, if there is a matrix.
     #[must_use]
     pub fn problem(&self) -> Vec<Problem> {
-        let wrong = |setting: &Setting<'_>| {
+        let note = |setting: &Setting<'_>| {
             Problem::at(
                 setting.value.span(),
-                format!("so it is with {}", self.name.trim_start_matches(AT)),
-                "one of the matrix",
-                "leave a value out, or mend what does not go with it",
+                format!(
+                    "the matrix cell {} is invalid",
+                    self.name.trim_start_matches(AT)
+                ),
+                "a value of this cell",
+                "fix the errors above, or remove the value from the matrix",
             )
         };
-        self.settings.first().map(wrong).into_iter().collect()
+        self.settings.first().map(note).into_iter().collect()
     }
 
     fn with(&self, setting: &Setting<'i>, nth: usize) -> Self {
-        let between = if self.settings.is_empty() { AT } else { ',' };
-        let (key, value) = (setting.keys.join("."), shown(setting.value.get_ref(), nth));
+        let separator = if self.settings.is_empty() { AT } else { ',' };
+        let (key, value) = (
+            setting.keys.join("."),
+            value_name(setting.value.get_ref(), nth),
+        );
         Self {
-            name: format!("{}{between}{key}={value}", self.name),
+            name: format!("{}{separator}{key}={value}", self.name),
             settings: [&self.settings[..], std::slice::from_ref(setting)].concat(),
         }
     }
 }
 
-/// Takes what a file says for itself out of the matrix of one that it extends.
+/// Removes from the matrix of the inherited file `under` every key that `over` sets.
 pub fn give_way(under: &mut DeTable<'_>, over: &DeTable<'_>) {
     if let Some(DeValue::Table(matrix)) = under.get_mut(KEY).map(Spanned::get_mut) {
-        without(matrix, over);
+        remove_keys(matrix, over);
         if matrix.is_empty() {
             under.remove(KEY);
         }
     }
 }
 
-fn without(matrix: &mut DeTable<'_>, over: &DeTable<'_>) {
+fn remove_keys(matrix: &mut DeTable<'_>, over: &DeTable<'_>) {
     let keys: Vec<String> = matrix.keys().map(|key| key.get_ref().to_string()).collect();
     for key in keys {
-        let said = key.split('.').try_fold(over, |table, part| {
+        // `Ok` is a table in `over`; `Err` tells whether `over` has another value at this key.
+        let in_over = key.split('.').try_fold(over, |table, part| {
             let value = table.get(part).map(Spanned::get_ref);
             match value {
                 Some(DeValue::Table(inner)) => Ok(inner),
@@ -79,25 +85,25 @@ fn without(matrix: &mut DeTable<'_>, over: &DeTable<'_>) {
             }
         });
         let inner = matrix.get_mut(key.as_str()).map(Spanned::get_mut);
-        let gone = match (said, inner) {
+        let is_replaced = match (in_over, inner) {
             (Ok(over), Some(DeValue::Table(inner))) => {
-                without(inner, over);
+                remove_keys(inner, over);
                 inner.is_empty()
             }
-            (Err(said), _) => said,
+            (Err(is_set), _) => is_set,
             (Ok(_), _) => true,
         };
-        if gone {
+        if is_replaced {
             matrix.remove(key.as_str());
         }
     }
 }
 
-/// Takes the matrix out of a document. What an override says holds for every cell, so its key is none
-/// of the matrix any more.
+/// Removes the matrix from a document and returns its cells. A key that `overrides` sets has that
+/// value in every cell, so it is dropped from the matrix.
 ///
 /// # Errors
-/// It is no table of lists, or there are too many combinations.
+/// Fails if the matrix is not a table of lists, or has more than [`CELLS_MAX`] combinations.
 pub fn cells<'i>(
     document: &mut DeTable<'i>,
     overrides: &[Setting<'i>],
@@ -120,16 +126,16 @@ pub fn cells<'i>(
         if cells.len() * axis.len() > CELLS_MAX {
             return Err(vec![Problem::at(
                 place,
-                format!("a matrix of more than {CELLS_MAX} combinations"),
+                format!("the matrix has more than {CELLS_MAX} combinations"),
                 "too many",
-                "give fewer values, or draw some by the seed: `replicas = { pick = [3, 5] }`",
+                "list fewer values, or let each seed pick one: `replicas = { pick = [3, 5] }`",
             )]);
         }
-        let longer = |cell: &Cell<'i>| -> Vec<Cell<'i>> {
+        let extend = |cell: &Cell<'i>| -> Vec<Cell<'i>> {
             let values = axis.iter().enumerate();
             values.map(|(nth, value)| cell.with(value, nth)).collect()
         };
-        cells = cells.iter().flat_map(longer).collect();
+        cells = cells.iter().flat_map(extend).collect();
     }
     Ok(cells)
 }
@@ -142,13 +148,13 @@ struct Axes<'i> {
 }
 
 impl<'i> Axes<'i> {
-    /// Looks into what stands at this key.
+    /// Collects the axes at and below the path `keys`.
     fn collect(&mut self, keys: &[String], place: &Range<usize>, value: Spanned<DeValue<'i>>) {
         let span = value.span();
         match value.into_inner() {
             DeValue::Table(table) if !table.is_empty() => {
                 for (key, value) in table {
-                    // A key in quotes may name the whole way.
+                    // A quoted key may be a dotted path.
                     let parts = key.get_ref().split('.').map(str::to_owned);
                     let below: Vec<String> = keys.iter().cloned().chain(parts).collect();
                     self.collect(&below, &key.span(), value);
@@ -157,9 +163,9 @@ impl<'i> Axes<'i> {
             DeValue::Array(_) if keys.first().is_some_and(|key| OWN.contains(&key.as_str())) => {
                 self.problems.push(Problem::at(
                     place.clone(),
-                    format!("combinations cannot differ in `{}`", keys.join(".")),
-                    "the same for all of a file",
-                    "write a file of its own, which extends this one",
+                    format!("a matrix cannot vary `{}`", keys.join(".")),
+                    "fixed for the whole file",
+                    "write a separate file that extends this one",
                 ));
             }
             DeValue::Array(values) if !values.is_empty() && !keys.is_empty() => {
@@ -169,22 +175,22 @@ impl<'i> Axes<'i> {
                     value: value.clone(),
                 };
                 let settings: Vec<Setting<'i>> = values.iter().map(setting).collect();
-                let named = |(nth, value): (usize, &Spanned<_>)| shown(value.get_ref(), nth);
+                let named = |(nth, value): (usize, &Spanned<_>)| value_name(value.get_ref(), nth);
                 let names: Vec<String> = values.iter().enumerate().map(named).collect();
                 let twice = (1..names.len()).find(|at| names[..*at].contains(&names[*at]));
                 if let Some(at) = twice {
                     self.problems.push(Problem::at(
                         settings[at].value.span(),
-                        format!("`{}` is there twice", names[at]),
-                        "the same combination again",
-                        "take one of them out",
+                        format!("`{}` is listed twice", names[at]),
+                        "duplicate value",
+                        "remove one of them",
                     ));
                 }
                 self.found.push(settings);
             }
             _ => self.problems.push(Problem::at(
                 span,
-                "a matrix without values here",
+                "a matrix key needs a non-empty list of values",
                 "not a list of values",
                 "write the values in a list, like `cluster.replicas = [3, 5]`",
             )),
@@ -192,12 +198,12 @@ impl<'i> Axes<'i> {
     }
 }
 
-/// A value in a name, which no shell and no path reads anything into: a list or a table by its number,
-/// from 1.
-fn shown(value: &DeValue<'_>, nth: usize) -> String {
-    let plain = |one: char| {
-        if one.is_alphanumeric() || ".%+-_".contains(one) {
-            one
+/// Formats a value for a cell's name, using only characters that are safe in shells and paths. A
+/// list or table is named by its position, from 1.
+fn value_name(value: &DeValue<'_>, nth: usize) -> String {
+    let sanitize = |character: char| {
+        if character.is_alphanumeric() || ".%+-_".contains(character) {
+            character
         } else {
             '-'
         }
@@ -206,11 +212,11 @@ fn shown(value: &DeValue<'_>, nth: usize) -> String {
         DeValue::String(text) => text
             .split_whitespace()
             .flat_map(str::chars)
-            .map(plain)
+            .map(sanitize)
             .collect(),
         DeValue::Integer(number) => number.as_str().to_owned(),
         DeValue::Float(number) => number.as_str().to_owned(),
-        DeValue::Boolean(is) => is.to_string(),
+        DeValue::Boolean(value) => value.to_string(),
         DeValue::Datetime(_) | DeValue::Array(_) | DeValue::Table(_) => format!("no{}", nth + 1),
     }
 }

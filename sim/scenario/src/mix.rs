@@ -1,5 +1,7 @@
-//! The mix: which scenario a seed runs when none is named. Rendezvous hashing over the names,
-//! weighted: a new file takes over some seeds, and no other seed changes its scenario.
+//! The default suite, which assigns a scenario to each seed when the user names none.
+//!
+//! It uses weighted rendezvous hashing over the scenario names: a new file takes over some seeds,
+//! and every other seed keeps its scenario.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -7,20 +9,20 @@ use crate::library::Library;
 use crate::model::Scenario;
 use crate::problem::LoadError;
 
-/// The folders that the mix leaves out.
+/// The folders that are excluded from the default suite.
 pub const LEFT_OUT: [&str; 2] = ["negative/", "regressions/"];
 
-/// The scenarios of the mix.
+/// The scenarios of the default suite.
 #[derive(Clone, Debug)]
 pub struct Mix {
     scenarios: Vec<Scenario>,
 }
 
 impl Mix {
-    /// The mix of a library, with overrides for every scenario.
+    /// Loads the default suite of a library, and applies the `--set` arguments in `sets`.
     ///
     /// # Errors
-    /// One of its scenarios, or an override, is wrong.
+    /// Fails if a scenario or an entry of `sets` is invalid.
     pub fn of(library: &Library, sets: &[String]) -> Result<Self, LoadError> {
         let names = library
             .names()
@@ -37,19 +39,19 @@ impl Mix {
         })
     }
 
-    /// Leaves out the scenarios that are not wanted. Seeds that ran one of them run others; no
-    /// other seed changes its scenario.
+    /// Keeps only the scenarios that satisfy `wanted`. Only the seeds of removed scenarios are
+    /// reassigned.
     pub fn retain(&mut self, wanted: impl FnMut(&Scenario) -> bool) {
         self.scenarios.retain(wanted);
     }
 
-    /// Its scenarios, by name.
+    /// Returns the scenarios, sorted by file name.
     #[must_use]
     pub fn scenarios(&self) -> &[Scenario] {
         &self.scenarios
     }
 
-    /// The index of the scenario that this seed runs; none in an empty mix.
+    /// Returns the index of the scenario that `seed` runs, or `None` if the suite is empty.
     #[must_use]
     pub fn draw_scenario(&self, seed: u64) -> Option<usize> {
         let score = |scenario: &Scenario| best_ticket(&scenario.name, scenario.weight, seed);
@@ -57,15 +59,14 @@ impl Mix {
             .max_by_key(|index| (score(&self.scenarios[*index]), &self.scenarios[*index].name))
     }
 
-    /// The scenario that this seed runs.
+    /// Returns the scenario that `seed` runs.
     #[must_use]
     pub fn scenario(&self, seed: u64) -> Option<&Scenario> {
         self.draw_scenario(seed).map(|index| &self.scenarios[index])
     }
 }
 
-/// The highest of as many draws as the weight has: so the chance to win is in proportion to the
-/// weight.
+/// Returns the highest of `weight` hashes, so that a scenario wins in proportion to its weight.
 fn best_ticket(name: &str, weight: u32, seed: u64) -> u64 {
     let base = xxh3_64_with_seed(name.as_bytes(), seed);
     (0..u64::from(weight))
@@ -74,7 +75,7 @@ fn best_ticket(name: &str, weight: u32, seed: u64) -> u64 {
         .unwrap_or(0)
 }
 
-/// The finalizer of SplitMix64: every bit of the input moves every bit of the output.
+/// The finalizer of SplitMix64, in which every input bit affects every output bit.
 const fn scramble(mut word: u64) -> u64 {
     word = (word ^ (word >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
     word = (word ^ (word >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn negatives_and_regressions_are_left_out() {
+    fn negative_and_regression_scenarios_are_excluded() {
         assert!(
             mix()
                 .scenarios()
@@ -105,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_file_takes_seeds_over_and_moves_no_other() {
+    fn adding_a_scenario_reassigns_only_its_own_seeds() {
         let all = mix();
         let mut fewer = all.clone();
         let gone = fewer.scenarios.remove(3).name;
@@ -122,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn seeds_fall_by_weight() {
+    fn seeds_are_distributed_by_weight() {
         let mix = mix();
         let total: u64 = mix
             .scenarios()
@@ -135,10 +136,10 @@ mod tests {
             hits[mix.draw_scenario(seed).unwrap()] += 1;
         }
         for (scenario, hits) in mix.scenarios().iter().zip(hits) {
-            let due = runs * u64::from(scenario.weight) / total;
+            let expected = runs * u64::from(scenario.weight) / total;
             assert!(
-                hits.abs_diff(due) < due / 4 + 60,
-                "{}: {hits} of {due}",
+                hits.abs_diff(expected) < expected / 4 + 60,
+                "{}: {hits} of {expected}",
                 scenario.name
             );
         }

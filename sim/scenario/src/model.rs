@@ -1,4 +1,4 @@
-//! A scenario: what a file says, read and checked, with ranges still ranges.
+//! The scenario model: a validated file whose ranges and picks have not been drawn yet.
 
 use synod_adapter::ids::{Client, FaultNumber, Node};
 
@@ -16,67 +16,67 @@ use crate::units::{Count, Time};
 use crate::value::{Choice, Ranged};
 use crate::verbs::{FaultForm, HealWhat};
 
-/// A scenario that passed every check of its own.
+/// A validated scenario. [`draw`](crate::plan::draw::draw) turns it and a seed into a plan.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Scenario {
-    /// Its file's name without the extension, with its folder: `safety/stale-read`.
+    /// The folder and file name without the extension, such as `safety/stale-read`.
     pub name: String,
-    /// In a few words.
+    /// A one-line summary.
     pub title: String,
-    /// What it is there to show.
+    /// The purpose of the scenario.
     pub why: String,
-    /// How often the mix draws it, against the others.
+    /// The scenario's relative weight in the default suite.
     pub weight: u32,
-    /// Each seed leaves out some faults of the nemesis and some kinds of operations, and draws more
-    /// often at the ends of ranges (Groce et al., ISSTA 2012).
+    /// Whether each seed disables some nemesis faults and operation types, and favours the ends of
+    /// ranges (swarm testing, Groce et al., ISSTA 2012).
     pub swarm: bool,
-    /// How choices are made.
+    /// The strategy for random decisions.
     pub strategy: Maybe<Choice<Strategy>>,
-    /// So many times as long as it says elsewhere are its runs: operations, the time until the heal
-    /// and with it the faults of the nemesis, the end, and the events. A script runs once.
+    /// The multiplier of the operation count, the heal time and the limits on time and events. The
+    /// script still runs once.
     pub longer: u32,
-    /// The engine under test, when it is not Synod.
+    /// The system under test, if the file names one.
     pub subject: Option<String>,
-    /// The settings that it alone has.
+    /// The engine-specific settings.
     pub own: Own,
-    /// The cluster.
+    /// The cluster size and protocol timeouts.
     pub cluster: ClusterForm,
-    /// The engine's settings.
+    /// The settings that are passed to the system under test.
     pub engine: EngineForm,
-    /// The network.
+    /// The latency and background network faults.
     pub network: NetworkForm,
-    /// The disks.
+    /// The disk latency and capacity.
     pub disk: DiskForm,
-    /// The clocks.
+    /// The clock drift and offset.
     pub clock: ClockForm,
-    /// What clients do on their own.
+    /// The random operations of clients.
     pub workload: Option<WorkloadForm>,
-    /// The script, and faults at fixed times.
+    /// The script. In a reproducer it also holds the faults that the nemesis drew.
     pub steps: Vec<Step>,
-    /// Random faults.
+    /// The random faults.
     pub nemesis: Option<Nemesis>,
-    /// Single decisions that go as they are told.
+    /// The forced outcomes of single messages and disk operations.
     pub overrides: Vec<Override>,
-    /// How much may be damaged, by the nemesis and by steps.
+    /// The limit on corruption and disk loss, for both the nemesis and the script.
     pub budget: Maybe<Choice<DamageBudget>>,
     /// The end of the fault phase.
     pub heal: HealForm,
-    /// What must hold beyond the standing checks.
+    /// The required milestones and the expected failure.
     pub checks: ChecksForm,
-    /// When a run ends at the latest.
+    /// The limits on simulated time and events.
     pub end: EndForm,
-    /// Where it comes from, when it is a reproducer: then its plan is not drawn but read.
+    /// The origin of the run, if the file is a reproducer.
     pub repro: Option<Repro>,
 }
 
 impl Scenario {
-    /// Whether some of its runs may damage more than can be survived.
+    /// Returns whether some seeds run without a limit on corruption and disk loss.
     #[must_use]
     pub fn is_unlimited(&self) -> bool {
         is_unlimited(&self.budget)
     }
 
-    /// How many replicas its clusters have.
+    /// Returns the possible cluster sizes.
     #[must_use]
     pub fn replicas(&self) -> Ranged<Count> {
         self.cluster
@@ -85,15 +85,15 @@ impl Scenario {
             .map_or(Ranged::fixed(3), |replicas| replicas.get_ref().clone())
     }
 
-    /// Faults of the nemesis have higher numbers than this, and steps have lower ones: a round one,
-    /// so that a step more or less renumbers no fault.
+    /// Returns the fault number that separates steps (below) from nemesis faults (above). It is a
+    /// multiple of 1,000, so that adding or removing a step does not renumber the nemesis faults.
     #[must_use]
     pub fn numbered(&self) -> FaultNumber {
         let highest = self.steps.iter().map(|step| step.number.0).max();
         FaultNumber(highest.unwrap_or(0) / 1_000 * 1_000 + 1_000)
     }
 
-    /// `random`, `scripted`, or `repro`.
+    /// Returns `repro` for a reproducer, `random` if there is a nemesis, and otherwise `scripted`.
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match (&self.repro, &self.nemesis) {
@@ -103,7 +103,7 @@ impl Scenario {
         }
     }
 
-    /// All faults that it names, of steps and of the nemesis.
+    /// Returns the faults of the script, then those of the nemesis.
     pub fn faults(&self) -> impl Iterator<Item = &FaultForm> {
         let steps = self.steps.iter().filter_map(|step| {
             if let Verb::Fault(fault) = &step.verb {
@@ -120,7 +120,7 @@ impl Scenario {
     }
 }
 
-/// Whether a budget lets some runs damage more than can be survived.
+/// Returns whether `budget` lets some seeds run without a limit on corruption and disk loss.
 #[must_use]
 pub fn is_unlimited(budget: &Maybe<Choice<DamageBudget>>) -> bool {
     budget
@@ -128,114 +128,114 @@ pub fn is_unlimited(budget: &Maybe<Choice<DamageBudget>>) -> bool {
         .is_some_and(|budget| budget.get_ref().0.contains(&DamageBudget::None))
 }
 
-/// A step.
+/// A step of the script.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// Its own among the steps: what it draws, now and in a run, hangs on it.
+    /// The step's unique number, which keys its random streams in the plan and in the run.
     pub number: FaultNumber,
-    /// When it may run.
+    /// The start time.
     pub when: When,
-    /// How long its fault lasts.
+    /// The duration of the step's fault.
     pub hold: Option<Ranged<Time>>,
-    /// What it does.
+    /// The action.
     pub verb: Verb,
-    /// Its line in the file; in a reproducer, in the file that it was drawn from.
+    /// The step's line in its file. In a reproducer, the line in the original scenario.
     pub line: u32,
 }
 
-/// When a step may run.
+/// The start time of a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum When {
-    /// When the step before is complete.
+    /// As soon as the previous step completes.
     Next,
-    /// So long after that.
+    /// This long after the previous step completes.
     After(Ranged<Time>),
-    /// At this time, or when the step before is complete if that is later.
+    /// At this time, or when the previous step completes if that is later.
     At(Ranged<Time>),
-    /// At this time, whatever the script does: a fault of the nemesis, in a reproducer.
+    /// At this time, independently of the script. A reproducer stores nemesis faults this way.
     Apart(Ranged<Time>),
 }
 
-/// What a step does.
+/// The action of a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Verb {
-    /// Inject a fault.
+    /// Injects a fault.
     Fault(FaultForm),
-    /// End faults.
+    /// Ends faults.
     Heal(HealWhat),
-    /// Start processes.
+    /// Starts replicas that are down or halted.
     Restart(Select),
-    /// End pauses.
+    /// Resumes paused replicas.
     Resume(Select),
-    /// Have a client do something.
+    /// Invokes a client operation.
     Invoke(Invoke),
-    /// Wait for something.
+    /// Waits for a condition.
     Expect(Expect),
-    /// Do nothing.
+    /// Waits for a fixed time.
     Sleep(Ranged<Time>),
 }
 
-/// One operation of a client.
+/// A client operation in the script.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Invoke {
-    /// Whose.
+    /// The client.
     pub client: Client,
-    /// What.
+    /// The operation.
     pub call: synod_linearizability::history::operation::Call,
-    /// How it may end; empty: anyhow.
+    /// The allowed outcomes; empty for any outcome.
     pub expect: Vec<Ending>,
-    /// Go on without waiting.
+    /// Whether the script continues without waiting for the outcome.
     pub background: bool,
 }
 
-/// Something to wait for.
+/// An `expect` step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expect {
-    /// What.
+    /// The condition.
     pub what: Condition,
-    /// Happens by then.
+    /// The time within which the condition must become true.
     pub within: Option<Ranged<Time>>,
-    /// Holds throughout.
+    /// The time for which the condition must stay true.
     pub throughout: Option<Ranged<Time>>,
 }
 
-/// A condition.
+/// The condition of an `expect` step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Condition {
-    /// A leader among these.
+    /// One of these replicas is the leader.
     Leader(Select),
-    /// No leader among these.
+    /// None of these replicas acts as leader.
     NoLeader(Select),
-    /// A key has this value; none: absent.
+    /// A read of the key returns this value; `None` means that the key is absent.
     Value(String, Option<String>),
-    /// These have applied everything.
+    /// These replicas have applied every slot that was committed when the step began.
     CaughtUp(Select),
-    /// These have halted.
+    /// These replicas have halted.
     Halted(Select),
-    /// These take part.
+    /// These replicas are running and have finished recovery.
     Ready(Select),
-    /// So many operations have been answered.
+    /// At least this many operations have been acknowledged.
     Operations(Ranged<Count>),
-    /// The replica lacks so many slots.
+    /// The number of committed slots that the replica's disk lacks is in this range.
     Lag(Node, Slots),
 }
 
-/// Random faults.
+/// The source of random faults during the fault phase.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Nemesis {
-    /// Between two faults.
+    /// The interval between faults.
     pub every: Ranged<Time>,
-    /// What may happen; at least one, and some weight.
+    /// The faults to draw from.
     pub faults: Vec<NemesisFault>,
 }
 
-/// A random fault.
+/// A fault that the nemesis can draw.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NemesisFault {
-    /// How often, against the others.
+    /// The fault's weight relative to the other entries.
     pub weight: u32,
-    /// How long it lasts.
+    /// The fault's duration.
     pub hold: Ranged<Time>,
-    /// What.
+    /// The fault.
     pub fault: FaultForm,
 }

@@ -1,61 +1,61 @@
-//! The names that a scenario uses and others define. They are handed in by who reads a scenario,
-//! because what defines them stands above this layer.
+//! The names of milestones, checks and engines that a scenario may refer to. The crates that define
+//! them depend on this crate, so the caller passes them in.
 
 use synod_adapter::settings::OwnSetting;
 
-/// What a name is of.
+/// A category of names.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Naming {
-    /// Something that a run should come by.
+    /// A milestone (coverage marker).
     Milestone,
-    /// A check, or a class of failures.
+    /// A check or a failure class.
     Failure,
-    /// What a run can have failed, or ended by: a check, or something that is none.
+    /// Any cause of a failed run: a check, a failure class, or another ending such as a hang.
     Ending,
-    /// An engine under test.
+    /// A system under test.
     Subject,
-    /// A kind of messages between replicas.
+    /// A kind of message between replicas.
     Message,
-    /// A check, and nothing else.
+    /// A check.
     Check,
-    /// A bug that can be planted.
+    /// An injectable bug.
     Bug,
 }
 
-/// All names that are known.
+/// Every name that a scenario may refer to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Names {
-    /// Milestones.
+    /// The milestones.
     pub milestones: Vec<&'static str>,
-    /// Checks.
+    /// The checks.
     pub checks: Vec<&'static str>,
-    /// Checks, and classes of failures.
+    /// The checks and failure classes.
     pub failures: Vec<&'static str>,
-    /// What a run can end by that is no check of a property.
+    /// The causes of a failed run that are not checks, such as a hang.
     pub endings: Vec<&'static str>,
-    /// Subjects, the one first that is meant when a scenario names none.
+    /// The systems under test. The first is the default.
     pub subjects: Vec<SubjectNames>,
-    /// How the names of the files begin that the library of scenarios aims at.
+    /// The file name prefixes that the built-in scenarios use.
     pub files: &'static [&'static str],
 }
 
-/// The names of a subject.
+/// The names that one system under test defines.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct SubjectNames {
-    /// Its own.
+    /// The name of the system.
     pub name: &'static str,
-    /// The kinds of its messages; none, where nobody reads them.
+    /// The message kinds; empty if the adapter does not decode messages.
     pub messages: &'static [&'static str],
-    /// How the names of its files begin; none, where nobody says.
+    /// The file name prefixes; empty if the adapter declares none.
     pub files: &'static [&'static str],
-    /// The bugs that can be planted in it.
+    /// The injectable bugs.
     pub bugs: Vec<&'static str>,
-    /// The settings that it alone has.
+    /// The engine-specific settings.
     pub own: &'static [OwnSetting],
 }
 
 impl Names {
-    /// What can stand in a scenario for this subject, by default the first. Empty: anything.
+    /// Returns the names of a category for `subject`, or for the default system if it is `None`.
     #[must_use]
     pub fn of(&self, naming: Naming, subject: Option<&str>) -> Vec<&'static str> {
         match naming {
@@ -73,16 +73,16 @@ impl Names {
         }
     }
 
-    /// How the names of this subject's files begin. Empty: anyhow.
+    /// Returns the file name prefixes of `subject`. An empty slice allows any prefix.
     #[must_use]
     pub fn files(&self, subject: Option<&str>) -> &'static [&'static str] {
         self.subject(subject).map_or(&[], |subject| subject.files)
     }
 
-    /// The settings that this subject alone has, or that any has.
+    /// Returns the engine-specific settings of `subject`, or of every system if it is `None`.
     pub fn own(&self, subject: Option<&str>) -> impl Iterator<Item = &'static OwnSetting> {
-        let meant = move |known: &&SubjectNames| subject.is_none_or(|name| known.name == name);
-        let subjects = self.subjects.iter().filter(meant);
+        let matches = move |known: &&SubjectNames| subject.is_none_or(|name| known.name == name);
+        let subjects = self.subjects.iter().filter(matches);
         subjects.flat_map(|subject| subject.own)
     }
 
@@ -92,7 +92,7 @@ impl Names {
             .find(|known| name.is_none_or(|name| known.name == name))
     }
 
-    /// What can stand in a scenario for any subject, sorted.
+    /// Returns the names of a category for all systems under test, sorted.
     #[must_use]
     pub fn all(&self, naming: Naming) -> Vec<&'static str> {
         let mut all: Vec<_> = self
@@ -107,17 +107,17 @@ impl Names {
 }
 
 impl Naming {
-    /// What an unknown name is not.
+    /// Returns the category as a noun phrase for error messages, such as "a milestone".
     #[must_use]
     pub const fn what(self) -> &'static str {
         match self {
             Self::Milestone => "a milestone",
-            Self::Failure => "a check or a class of failures",
-            Self::Ending => "a check that a run can fail",
-            Self::Subject => "an engine under test",
-            Self::Message => "a kind of messages",
+            Self::Failure => "a check or a failure class",
+            Self::Ending => "a check or another cause of failure",
+            Self::Subject => "a system under test",
+            Self::Message => "a message kind",
             Self::Check => "a check",
-            Self::Bug => "a bug that can be planted",
+            Self::Bug => "an injectable bug",
         }
     }
 }

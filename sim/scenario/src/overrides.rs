@@ -1,4 +1,5 @@
-//! `[[override]]`: single decisions that go as they are told, as they stand in a file.
+//! The raw `[[override]]` entries, which force the outcome of one message or disk operation, and
+//! their validation.
 
 use serde::Deserialize;
 use synod_adapter::ids::{Endpoint, Node};
@@ -15,58 +16,58 @@ use crate::units::{Time, Wrong};
 use crate::value::{Ranged, Word};
 
 form!(
-    /// `[[override]]`.
+    /// An `[[override]]` entry, with either `message` or `disk`.
     OverrideForm {
-        /// Of a message.
+        /// The target message.
         message: Option<Spanned<MessageForm>>,
-        /// Of a disk operation.
+        /// The target disk operation.
         disk: Option<Spanned<OperationForm>>,
-        /// Neither lost nor copied nor damaged by weather and faults.
+        /// Whether the message is exempt from loss, duplication and corruption.
         intact: Option<Spanned<bool>>,
         /// Whether the message is lost.
         lost: Option<Spanned<bool>>,
-        /// How long it is under way.
+        /// The message's latency.
         delay: Option<Spanned<Ranged<Time>>>,
-        /// So much later a copy comes.
+        /// The extra delay of a duplicate of the message.
         copy_after: Option<Spanned<Ranged<Time>>>,
-        /// In which way it is damaged.
+        /// The seed of a corruption of the message.
         damage: Option<Spanned<u32>>,
-        /// How long the operation takes.
+        /// The disk operation's latency.
         takes: Option<Spanned<Ranged<Time>>>,
-        /// Whether it fails.
+        /// Whether the disk operation fails.
         fails: Option<Spanned<bool>>,
     }
 );
 
 form!(
-    /// Which message.
+    /// The table of `override.message`.
     MessageForm {
         /// The sender.
         from: Party,
-        /// The addressee.
+        /// The receiver.
         to: Party,
-        /// Its kind.
+        /// The message kind.
         kind: Option<String>,
-        /// The first slot that it is about.
+        /// The first slot that the message refers to.
         slot: Option<u64>,
-        /// Which of those that fit, from 1.
+        /// The position among the matching messages, from 1.
         nth: Option<u32>,
     }
 );
 
 form!(
-    /// Which operation of a disk.
+    /// The table of `override.disk`.
     OperationForm {
-        /// Whose disk.
+        /// The replica.
         replica: Party,
-        /// `read`, `write`, `sync` or `sync-names`.
+        /// The operation type: `read`, `write`, `sync` or `sync-names`.
         op: OperationWord,
-        /// Which of them, from 1.
+        /// The position among the matching operations, from 1.
         nth: Option<u32>,
     }
 );
 
-/// A replica or a client.
+/// The name of a replica or a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Party(Endpoint);
@@ -81,12 +82,13 @@ impl TryFrom<String> for Party {
             .map(Self)
             .ok_or_else(|| {
                 let help = "write one name: \"r2\" for a replica, \"c1\" for a client";
-                Wrong::new(format!("`{text}` is nobody"), "unknown", help)
+                let title = format!("`{text}` is not the name of a replica or client");
+                Wrong::new(title, "unknown name", help)
             })
     }
 }
 
-/// The name of an operation.
+/// The name of a disk operation type.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(try_from = "String")]
 pub struct OperationWord(Operation);
@@ -109,21 +111,21 @@ impl Word for Operation {
     ];
 }
 
-/// The override, in a cluster of so many replicas at most.
+/// Validates an override for a cluster of at most `largest` replicas.
 ///
 /// # Errors
-/// What does not fit together.
+/// Returns the first key that is missing, invalid or in conflict with another.
 pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Problem> {
     let place = form.span();
     let form = form.get_ref();
     match (&form.message, &form.disk) {
         (Some(message), None) => {
-            if let Some(strange) = first([place_of(&form.takes), place_of(&form.fails)]) {
+            if let Some(misplaced) = first([place_of(&form.takes), place_of(&form.fails)]) {
                 return Err(Problem::at(
-                    strange,
-                    "a disk's key for a message",
-                    "not of messages",
-                    "messages have `lost`, `delay`, `copy-after`, `damage` and `intact`",
+                    misplaced,
+                    "this key applies only to a `disk` override",
+                    "not allowed with `message`",
+                    "a message override takes `lost`, `delay`, `copy-after`, `damage` and `intact`",
                 ));
             }
             let place = message.span();
@@ -131,9 +133,9 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
             if message.from.0 == message.to.0 {
                 return Err(Problem::at(
                     place,
-                    "a message from somebody to itself",
-                    "there is none",
-                    "name two: from = \"r1\", to = \"r2\"",
+                    "`from` and `to` are the same",
+                    "matches no message",
+                    "write two different names: from = \"r1\", to = \"r2\"",
                 ));
             }
             for Party(end) in [message.from, message.to] {
@@ -149,19 +151,19 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
             Ok(Override::Message(name, form.passage()?))
         }
         (None, Some(disk)) => {
-            let strange = first([
+            let misplaced = first([
                 place_of(&form.intact),
                 place_of(&form.lost),
                 place_of(&form.delay),
                 place_of(&form.copy_after),
                 place_of(&form.damage),
             ]);
-            if let Some(strange) = strange {
+            if let Some(misplaced) = misplaced {
                 return Err(Problem::at(
-                    strange,
-                    "a message's key for a disk",
-                    "not of disks",
-                    "disk operations have `takes` and `fails`",
+                    misplaced,
+                    "this key applies only to a `message` override",
+                    "not allowed with `disk`",
+                    "a disk override takes `takes` and `fails`",
                 ));
             }
             let place = disk.span();
@@ -170,8 +172,8 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
             let Endpoint::Node(node) = disk.replica.0 else {
                 return Err(Problem::at(
                     place,
-                    "the disk of a client",
-                    "there is none",
+                    "a client has no disk",
+                    "not a replica",
                     "write the name of a replica, such as \"r2\"",
                 ));
             };
@@ -184,8 +186,8 @@ pub fn checked(form: &Spanned<OverrideForm>, largest: u8) -> Result<Override, Pr
         }
         _ => Err(Problem::at(
             place,
-            "an override of one thing",
-            "needs either `message` or `disk`",
+            "an override needs exactly one of `message` and `disk`",
+            "neither key, or both",
             "write message = { from = \"r1\", to = \"r2\", kind = \"accept\", nth = 2 }, or \
              disk = { replica = \"r1\", op = \"sync\", nth = 2 }",
         )),
@@ -214,7 +216,7 @@ pub(super) fn ineffective(form: &Spanned<OverrideForm>) -> Option<Problem> {
             Some(_) => "`lost`, `delay`, `copy-after`, `damage` or `intact`",
             None => "`takes` or `fails`",
         };
-        let title = "an override that changes nothing";
+        let title = "the override changes nothing";
         Problem::at(place, title, "no effect", format!("add {keys}"))
     })
 }
@@ -259,9 +261,9 @@ fn span(of: &Option<Spanned<Ranged<Time>>>) -> Result<Option<Span>, Problem> {
         Ok(time) if low == high => Ok(Some(Span(time))),
         _ => Err(Problem::at(
             time.span(),
-            "a time that is drawn",
-            "one time",
-            "an override draws nothing: write one time, such as \"150ms\"",
+            "an override needs a fixed time",
+            "a range or pick",
+            "write a single time, such as \"150ms\"",
         )),
     }
 }
@@ -270,7 +272,7 @@ fn counted(nth: Option<u32>, place: &Place) -> Result<u32, Problem> {
     match nth.unwrap_or(1) {
         0 => Err(Problem::at(
             place.clone(),
-            "occurrence 0",
+            "`nth` is 0",
             "`nth` counts from 1",
             "write nth = 1 for the first",
         )),

@@ -1,4 +1,4 @@
-//! The engine under test, and the settings that it alone has.
+//! The raw `[subject]` section: the system under test and its engine-specific settings.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,19 +8,19 @@ use serde::de::{Deserializer, Error, MapAccess, Visitor};
 
 use crate::value::Choice;
 
-/// The settings of `[subject]`, by name: each a word, or some to pick from.
+/// Engine-specific settings by name. Each is a word or a pick of words.
 pub type Own = BTreeMap<String, Choice<String>>;
 
-/// `subject = "raft"`, or `[subject]`.
+/// The value of `subject = "raft"`, or the `[subject]` section.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SubjectForm {
-    /// The engine under test; none: the usual one.
+    /// The name of the system under test. `None` means the default.
     pub name: Option<String>,
-    /// Its own settings.
+    /// The engine-specific settings.
     pub own: Own,
 }
 
-/// A word, or some to pick from.
+/// A word, or a pick of words.
 #[derive(Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
 enum Words {
@@ -36,7 +36,7 @@ impl<'de> Deserialize<'de> for SubjectForm {
             type Value = SubjectForm;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the name of an engine, or its settings")
+                f.write_str("the name of a system under test, or a table of its settings")
             }
 
             fn visit_str<E: Error>(self, name: &str) -> Result<SubjectForm, E> {

@@ -1,5 +1,5 @@
-//! What is wrong with a scenario file, rendered with the place underlined. Every problem of a stage
-//! is told at once; nothing here panics on any text.
+//! Errors and warnings about a scenario file, rendered with the source underlined. Rendering never
+//! panics, for any text and any span.
 
 use std::fmt;
 use std::ops::Range;
@@ -10,17 +10,17 @@ use annotate_snippets::{AnnotationKind, Level, Origin, Renderer, Snippet};
 
 use crate::units::Wrong;
 
-/// One thing that is wrong.
+/// An error or warning with its location.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Problem {
-    /// What, and what would be right.
+    /// The message.
     pub wrong: Wrong,
-    /// Where in the source, if anywhere: bytes.
+    /// The byte range in the [`Source`]; `None` if the problem concerns the whole file.
     pub place: Option<Range<usize>>,
 }
 
 impl Problem {
-    /// A problem at a place.
+    /// Creates a problem at a byte range of the source.
     pub fn at(
         place: Range<usize>,
         title: impl Into<String>,
@@ -33,16 +33,16 @@ impl Problem {
         }
     }
 
-    /// What the TOML crate or a value's reader has to say.
+    /// Converts an error of the TOML parser or deserializer.
     #[must_use]
     pub fn of_toml(error: &toml::de::Error) -> Self {
         Self {
-            wrong: in_our_words(error.message()),
+            wrong: translate(error.message()),
             place: error.span(),
         }
     }
 
-    /// A problem of the file as a whole.
+    /// Creates a problem that concerns the whole file.
     pub fn of_file(title: impl Into<String>, help: impl Into<String>) -> Self {
         Self {
             wrong: Wrong::new(title, "", help),
@@ -51,21 +51,22 @@ impl Problem {
     }
 }
 
-/// Our readers' errors have three lines. Those of the crates have one, and name what they found and
-/// what they look for in words of their own.
-fn in_our_words(message: &str) -> Wrong {
+/// Converts the text of a deserialization error. This crate's errors are a [`Wrong`] on three
+/// lines. Those of `serde` and `toml` have one line, and their terms are replaced by those of the
+/// scenario format.
+fn translate(message: &str) -> Wrong {
     let mut lines = message.split('\n');
     let (first, label, help) = (lines.next().unwrap_or_default(), lines.next(), lines.next());
     if let (Some(label), Some(help)) = (label, help) {
         return Wrong::new(first, label, help);
     }
     if first == "duplicate key" {
-        let help = "a key stands once in its table: take one of the two out";
-        return Wrong::new("a key that is there twice", "the second time", help);
+        let help = "a key may appear only once in a table: remove one";
+        return Wrong::new("duplicate key", "second occurrence", help);
     }
     if let Some(field) = first.strip_prefix("missing field ") {
         let title = format!("the key {field} is missing");
-        return Wrong::new(title, "not all of it", format!("add {field}"));
+        return Wrong::new(title, "incomplete table", format!("add {field}"));
     }
     let (found, expected) = first.split_once(", expected ").unwrap_or((first, ""));
     let found = ["invalid type: ", "invalid value: ", "invalid length "]
@@ -79,26 +80,26 @@ fn in_our_words(message: &str) -> Wrong {
                 format!("write {expected}"),
             ),
         };
-        return Wrong::new(title, "not what belongs here", help);
+        return Wrong::new(title, "invalid here", help);
     };
     Wrong::new(
-        format!("{} does not belong here", named(found)),
-        "of another type",
+        format!("{} is not valid here", describe_found(found)),
+        "wrong type or value",
         format!("write {expected}"),
     )
 }
 
-/// What was found, as a person would call it.
-fn named(found: &str) -> String {
+/// Rewords serde's description of an unexpected value.
+fn describe_found(found: &str) -> String {
     let kinds = [
         ("integer ", "the number "),
         ("floating point ", "the fraction "),
-        ("string ", "the text "),
+        ("string ", "the string "),
         ("boolean ", ""),
     ];
-    let known = kinds.iter().find_map(|(theirs, ours)| {
-        let value = found.strip_prefix(theirs)?;
-        Some(format!("{ours}{value}"))
+    let known = kinds.iter().find_map(|(serde_term, term)| {
+        let value = found.strip_prefix(serde_term)?;
+        Some(format!("{term}{value}"))
     });
     known.unwrap_or_else(|| match found {
         "sequence" => "a list".to_owned(),
@@ -107,58 +108,58 @@ fn named(found: &str) -> String {
     })
 }
 
-/// Where problems are: a file's text, and behind it those of the files that it extends and the
-/// overrides, which continue its byte positions.
+/// The texts that problems refer to: a file, the files that it extends and the `--set` arguments.
+/// They share one space of byte offsets, in that order.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Source {
     path: String,
     text: String,
     newlines: Vec<usize>,
-    more: Vec<More>,
+    appended: Vec<AppendedText>,
 }
 
-/// What stands behind the file's text.
+/// An extended file or a `--set` argument, whose offsets follow those of the main file.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct More {
+struct AppendedText {
     start: usize,
-    /// None: an override.
+    /// `None` for a `--set` argument.
     path: Option<String>,
     text: String,
     newlines: Vec<usize>,
 }
 
-/// Where the lines of this text end. A long script asks for the line of each of its steps.
+/// Returns the offsets of the newlines, so that looking up the line of each step is not quadratic.
 fn newlines(text: &str) -> Vec<usize> {
     text.match_indices('\n').map(|(at, _)| at).collect()
 }
 
 impl Source {
-    /// The source of a file.
+    /// Creates the source of one file.
     pub fn new(path: impl Into<String>, text: impl Into<String>) -> Self {
         let text = text.into();
         Self {
             path: path.into(),
             newlines: newlines(&text),
             text,
-            more: Vec::new(),
+            appended: Vec::new(),
         }
     }
 
-    /// Adds an override's text and says at which byte it begins.
+    /// Appends a `--set` argument and returns its start offset.
     pub fn add_set(&mut self, line: &str) -> usize {
         self.add(None, line)
     }
 
-    /// Adds the text of a file that is extended and says at which byte it begins.
+    /// Appends an extended file and returns its start offset.
     pub fn add_file(&mut self, path: &str, text: &str) -> usize {
         self.add(Some(path.to_owned()), text)
     }
 
     fn add(&mut self, path: Option<String>, text: &str) -> usize {
-        let last = self.more.last();
-        let end = last.map_or(self.text.len(), |more| more.start + more.text.len());
+        let last = self.appended.last();
+        let end = last.map_or(self.text.len(), |last| last.start + last.text.len());
         let start = end + 1;
-        self.more.push(More {
+        self.appended.push(AppendedText {
             start,
             path,
             newlines: newlines(text),
@@ -167,39 +168,40 @@ impl Source {
         start
     }
 
-    fn more(&self, place: &Range<usize>) -> Option<&More> {
-        let mut more = self.more.iter().rev();
-        more.find(|more| place.start >= more.start)
+    fn appended_at(&self, place: &Range<usize>) -> Option<&AppendedText> {
+        let mut texts = self.appended.iter().rev();
+        texts.find(|text| place.start >= text.start)
     }
 
-    /// Whether a place is in an override.
+    /// Returns whether `place` is in a `--set` argument.
     #[must_use]
     pub fn is_set(&self, place: &Range<usize>) -> bool {
-        self.more(place).is_some_and(|more| more.path.is_none())
+        self.appended_at(place)
+            .is_some_and(|text| text.path.is_none())
     }
 
-    /// The text around a place, the name of where it is, and where its first byte is.
+    /// Returns the path, the text and the start offset of the file or argument that holds `place`.
     fn around(&self, place: &Range<usize>) -> (&str, &str, usize) {
-        self.more(place)
-            .map_or((&self.path, &self.text, 0), |more| {
-                let path = more.path.as_deref().unwrap_or("--set");
-                (path, &more.text, more.start)
+        self.appended_at(place)
+            .map_or((&self.path, &self.text, 0), |appended| {
+                let path = appended.path.as_deref().unwrap_or("--set");
+                (path, &appended.text, appended.start)
             })
     }
 
-    /// The line of a place in its file, from 1; 0 in an override.
+    /// Returns the line of `place` in its file, from 1, or 0 in a `--set` argument.
     #[must_use]
     pub fn line(&self, place: &Range<usize>) -> u32 {
-        let (newlines, start) = match self.more(place) {
+        let (newlines, start) = match self.appended_at(place) {
             None => (&self.newlines, 0),
-            Some(More { path: None, .. }) => return 0,
-            Some(more) => (&more.newlines, more.start),
+            Some(AppendedText { path: None, .. }) => return 0,
+            Some(text) => (&text.newlines, text.start),
         };
         let before = newlines.partition_point(|at| at + start < place.start);
         u32::try_from(before + 1).unwrap_or(u32::MAX)
     }
 
-    /// The place of `word` in quotes within a place, or that whole place.
+    /// Returns the span of the quoted string `word` within `place`, or else `place`.
     #[must_use]
     pub fn find(&self, place: Range<usize>, word: &str) -> Range<usize> {
         let (_, text, start) = self.around(&place);
@@ -213,11 +215,8 @@ impl Source {
             None => place,
         }
     }
-}
 
-impl Source {
-    /// The place of the key `name` that stands before a value on its line, or the value's own
-    /// place.
+    /// Returns the span of the key `name` that precedes `value` on its line, or else `value`.
     #[must_use]
     pub fn key_of(&self, value: Range<usize>, name: &str) -> Range<usize> {
         let (_, text, start) = self.around(&value);
@@ -234,7 +233,7 @@ impl Source {
     }
 }
 
-/// Why a scenario cannot be used.
+/// The errors that prevent a scenario from loading, with any warnings found alongside them.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LoadError {
     source: Box<Source>,
@@ -243,7 +242,7 @@ pub struct LoadError {
 }
 
 impl LoadError {
-    /// These problems of this source; there is at least one.
+    /// Creates an error from at least one problem.
     #[must_use]
     pub fn new(source: Source, problems: Vec<Problem>) -> Self {
         Self {
@@ -258,7 +257,7 @@ impl LoadError {
         Self { warnings, ..self }
     }
 
-    /// A file that cannot be read at all.
+    /// Creates an error for a file that cannot be read.
     pub fn unreadable(
         path: impl Into<String>,
         title: impl Into<String>,
@@ -271,13 +270,13 @@ impl LoadError {
         }
     }
 
-    /// The problems.
+    /// Returns the errors, without the warnings.
     #[must_use]
     pub fn problems(&self) -> &[Problem] {
         &self.problems
     }
 
-    /// All problems as a person reads them, in colour or not.
+    /// Renders the errors, then the warnings, each with its source line underlined.
     #[must_use]
     pub fn render(&self, colour: bool) -> String {
         let errors = self.problems.iter().map(|it| (Level::ERROR, it));
@@ -305,7 +304,7 @@ impl Warning {
         Self { source, problem }
     }
 
-    /// The warning with the source line underlined.
+    /// Renders the warning with its source line underlined.
     #[must_use]
     pub fn render(&self, colour: bool) -> String {
         render(Level::WARNING, &self.problem, &self.source, colour)
@@ -340,7 +339,7 @@ fn render(level: Level<'_>, problem: &Problem, source: &Source, colour: bool) ->
         return renderer.render(&[group.elements(help)]);
     };
     let (path, text, start) = source.around(place);
-    let span = on_characters(
+    let span = clamp_to_line(
         text,
         place.start.saturating_sub(start)..place.end.saturating_sub(start),
     );
@@ -351,9 +350,8 @@ fn render(level: Level<'_>, problem: &Problem, source: &Source, colour: bool) ->
     renderer.render(&[group.elements(help)])
 }
 
-/// The nearest range within the text whose ends are between characters, on one line where the range
-/// is long.
-fn on_characters(text: &str, range: Range<usize>) -> Range<usize> {
+/// Clamps a byte range to character boundaries of `text` and to the line on which it starts.
+fn clamp_to_line(text: &str, range: Range<usize>) -> Range<usize> {
     let mut start = range.start.min(text.len());
     while !text.is_char_boundary(start) {
         start -= 1;
@@ -383,7 +381,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn overrides_have_places_of_their_own() {
+    fn set_arguments_have_their_own_spans() {
         let mut source = Source::new("x.toml", "a = 1\nb = 2\n");
         let first = source.add_set("a = 2");
         let second = source.add_set("b = 3");
@@ -403,7 +401,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_place_in_no_text_panics(
+        fn rendering_never_panics(
             text in "\\PC{0,20}(\n\t?\\PC{0,9}){0,3}",
             start in 0..50usize,
             length in 0..50usize,

@@ -1,6 +1,7 @@
-//! Takes what is wrong out of a document, so that the rest can be looked at as well. What is taken out
-//! is a whole step or fault, or the key of a section: never less, since what is left has to be as
-//! somebody could have written it.
+//! Removes invalid entries from a document, so that the remaining entries can still be validated.
+//!
+//! The unit of removal is a whole step, a whole fault or one key of a section. Removing less could
+//! leave an entry that the user did not write.
 
 use std::ops::Range;
 
@@ -9,16 +10,17 @@ use toml::de::{DeArray, DeTable, DeValue};
 
 use crate::problem::Problem;
 
-/// What others are counted by: without it nothing that is said of them means anything.
-const FOUNDATIONS: [(&str, &str); 2] = [("cluster", "replicas"), ("workload", "clients")];
+/// The keys that references to replicas and clients are checked against.
+const SIZE_KEYS: [(&str, &str); 2] = [("cluster", "replicas"), ("workload", "clients")];
 
-/// Takes out what these problems are of. False when what is left says nothing.
+/// Removes the entries that contain `problems`. Returns `false` if one of [`SIZE_KEYS`] was
+/// removed, because further errors would then be misleading.
 pub fn prune(document: &mut DeTable<'_>, problems: &[Problem]) -> bool {
     let starts: Vec<usize> = problems
         .iter()
         .filter_map(|problem| problem.place.as_ref().map(|place| place.start))
         .collect();
-    let mut sound = true;
+    let mut is_usable = true;
     let sections: Vec<(String, bool)> = document
         .iter()
         .map(|(name, _)| (name.get_ref().to_string(), within(&name.span(), &starts)))
@@ -28,72 +30,72 @@ pub fn prune(document: &mut DeTable<'_>, problems: &[Problem]) -> bool {
             document.remove(section.as_str());
             continue;
         }
-        let wrong = match document.get_mut(section.as_str()).map(Spanned::get_mut) {
+        let is_scalar = match document.get_mut(section.as_str()).map(Spanned::get_mut) {
             Some(DeValue::Table(table)) => {
-                sound &= prune_section(table, &section, &starts);
+                is_usable &= prune_section(table, &section, &starts);
                 false
             }
             Some(DeValue::Array(list)) => {
-                keep_sound(list, &starts);
+                prune_list(list, &starts);
                 false
             }
             _ => true,
         };
-        if wrong {
-            prune_keys(document, &section, &starts);
+        if is_scalar {
+            prune_key(document, &section, &starts);
         }
     }
-    sound
+    is_usable
 }
 
 fn prune_section(table: &mut DeTable<'_>, section: &str, starts: &[usize]) -> bool {
-    let mut sound = true;
+    let mut is_usable = true;
     let keys: Vec<String> = table
         .iter()
         .map(|(name, _)| name.get_ref().to_string())
         .collect();
     for key in keys {
-        // Faults of a nemesis are a list of tables within a section.
+        // `nemesis.fault` is a list of tables inside a section.
         if let Some(DeValue::Array(list)) = table.get_mut(key.as_str()).map(Spanned::get_mut)
             && list.iter().all(|entry| entry.get_ref().is_table())
         {
-            keep_sound(list, starts);
+            prune_list(list, starts);
             continue;
         }
-        let taken = prune_keys(table, &key, starts);
-        sound &= !(taken && FOUNDATIONS.contains(&(section, key.as_str())));
+        let is_removed = prune_key(table, &key, starts);
+        is_usable &= !(is_removed && SIZE_KEYS.contains(&(section, key.as_str())));
     }
-    sound
+    is_usable
 }
 
-/// Keeps the entries in which none of the places is.
-fn keep_sound(list: &mut DeArray<'_>, starts: &[usize]) {
+/// Removes the entries that contain any of the offsets in `starts`.
+fn prune_list(list: &mut DeArray<'_>, starts: &[usize]) {
     let all = std::mem::replace(list, DeArray::new());
     for entry in all {
-        if !holds(&entry, starts) {
+        if !contains_any(&entry, starts) {
             list.push(entry);
         }
     }
 }
 
-/// Takes this key out if one of the places is its own, or in its value.
-fn prune_keys(table: &mut DeTable<'_>, key: &str, starts: &[usize]) -> bool {
-    let wrong = table.iter().any(|(name, value)| {
-        name.get_ref() == key && (within(&name.span(), starts) || holds(value, starts))
+/// Removes `key` if its name or value contains any of the offsets, and returns whether it did.
+fn prune_key(table: &mut DeTable<'_>, key: &str, starts: &[usize]) -> bool {
+    let is_invalid = table.iter().any(|(name, value)| {
+        name.get_ref() == key && (within(&name.span(), starts) || contains_any(value, starts))
     });
-    if wrong {
+    if is_invalid {
         table.remove(key);
     }
-    wrong
+    is_invalid
 }
 
-/// Whether a place is within a value, at any depth.
-fn holds(value: &Spanned<DeValue<'_>>, starts: &[usize]) -> bool {
+/// Returns whether a value contains any of the offsets, at any depth.
+fn contains_any(value: &Spanned<DeValue<'_>>, starts: &[usize]) -> bool {
     let deeper = match value.get_ref() {
         DeValue::Table(table) => table
             .iter()
-            .any(|(name, value)| within(&name.span(), starts) || holds(value, starts)),
-        DeValue::Array(list) => list.iter().any(|entry| holds(entry, starts)),
+            .any(|(name, value)| within(&name.span(), starts) || contains_any(value, starts)),
+        DeValue::Array(list) => list.iter().any(|entry| contains_any(entry, starts)),
         _ => false,
     };
     deeper || within(&value.span(), starts)

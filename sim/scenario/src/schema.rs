@@ -1,5 +1,5 @@
-//! The JSON Schema of a scenario file, made from the vocabulary. Editors read it through the
-//! `#:schema` line that opens every file of the library.
+//! Generates the JSON Schema of scenario files from the key table. Editors find it through the
+//! `#:schema` comment on the first line of a scenario.
 
 use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
@@ -11,7 +11,7 @@ use crate::units::Time;
 use crate::vocabulary::{Bounds, Key, Kind, Measure, Table};
 use crate::words::{DISTRIBUTION, FILE};
 
-/// The schema, as `scenarios/schema/scenario-v1.json` has it.
+/// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
 #[must_use]
 pub fn schema(names: &Names) -> Value {
     let mut schema = table(&FILE, names);
@@ -23,11 +23,11 @@ pub fn schema(names: &Names) -> Value {
         json!("http://json-schema.org/draft-07/schema#"),
     );
     root.insert("$id".into(), json!("urn:synod:scenario:1"));
-    root.insert("title".into(), json!("A scenario of Synod, format 1"));
+    root.insert("title".into(), json!("Synod scenario, format 1"));
     schema
 }
 
-/// The schema as text, with a newline at the end.
+/// Returns the schema as indented JSON with a final newline.
 #[must_use]
 pub fn text(names: &Names) -> String {
     format!("{:#}\n", schema(names))
@@ -178,15 +178,15 @@ fn kind(of: Kind, names: &Names) -> Value {
 
 const TIME: Measure = Measure::of::<Time>();
 
-/// The name of a client.
+/// The pattern of a client name.
 const CLIENT: &str = "c([1-9]|[1-5][0-9]|6[0-4])";
 
-/// The name of a replica.
+/// Returns the pattern of a replica name.
 fn replica() -> String {
     format!("r[1-{REPLICAS_MAX}]")
 }
 
-/// A string that is one of these, and nothing more.
+/// Returns the schema of a string that matches `pattern` in full.
 fn matching(pattern: &str) -> Value {
     json!({ "type": "string", "pattern": format!("^({pattern})$") })
 }
@@ -195,7 +195,7 @@ fn list(of: &Value) -> Value {
     json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": of })
 }
 
-/// Replicas as they stand alone: a role, a name, a number, or a list of names.
+/// Returns the schema of a replica selection other than a pick.
 fn replicas() -> Value {
     let roles = ROLES.join("|");
     let word = format!(r"{}|{roles}|[0-9]+(\.\.([0-9]+|all))?", replica());
@@ -206,7 +206,7 @@ fn replicas() -> Value {
     ] })
 }
 
-/// How the files of all subjects begin.
+/// Returns the file name prefixes of all systems under test.
 fn files(names: &Names) -> Vec<&'static str> {
     let mut all: Vec<_> = names
         .subjects
@@ -240,7 +240,7 @@ fn quantity(measure: &Measure, bounds: Option<Bounds>) -> Value {
     json!({ "anyOf": [one, pick(&one)], "$comment": comment })
 }
 
-/// What a quantity, or a range of them, looks like.
+/// Returns the pattern of a quantity or a range.
 fn pattern(measure: &Measure) -> String {
     let units: Vec<&str> = measure.suffixes.iter().map(|(name, _)| *name).collect();
     let sign = if measure.signed { "[-+]?" } else { r"\+?" };
@@ -285,7 +285,7 @@ mod tests {
         );
     }
 
-    /// Every key of a document is one of the schema's, at its place.
+    /// Asserts that the schema has every key of `value` at the same path.
     fn covered(value: &toml::Value, schema: &Value, path: &str) {
         match value {
             toml::Value::Table(keys) => {
@@ -332,13 +332,13 @@ mod tests {
     }
 
     #[test]
-    fn every_file_of_the_library_keeps_to_the_schema() {
+    fn schema_has_every_key_of_the_built_in_scenarios() {
         let schema = schema(&names());
         for (name, text) in crate::embedded::files() {
             covered(&toml::Value::Table(text.parse().unwrap()), &schema, name);
             assert!(
                 text.starts_with("#:schema "),
-                "{name} opens with its schema"
+                "{name} must start with a `#:schema` line"
             );
         }
     }

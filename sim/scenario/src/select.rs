@@ -1,5 +1,5 @@
-//! Whom a verb is about: a role such as `"leader"` or `"follower"`, `"minority"`, `"core"`, `"r2"`, a
-//! list of names, a number (`1`, `"1..all"`), or some of these to pick from.
+//! Selections of replicas and clients: a role such as `"leader"`, a name such as `"r2"`, a list of
+//! names, a count (`1`, `"1..all"`), or a pick of these.
 
 use std::fmt;
 
@@ -11,46 +11,46 @@ use synod_adapter::ids::{Client, Node};
 use crate::units::{Count, Wrong};
 use crate::value::{Ranged, nearest};
 
-/// The most clients.
+/// The maximum number of clients.
 pub const CLIENTS_MAX: u16 = 64;
-/// `all` as the end of a range of numbers: cut to the cluster's size when drawn.
+/// The value of `all` in a count such as `"1..all"`. A drawn count is capped at the cluster size.
 pub const ALL: i64 = 255;
 
-/// A selection of replicas. Roles stay roles until a run; everything else is decided when the plan
-/// is drawn.
+/// A selection of replicas. Roles such as `Leader` are resolved during the run; random selections
+/// are resolved when the plan is drawn.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Select {
     /// Every replica.
     All,
-    /// One of them.
+    /// One random replica.
     Any,
-    /// The leader.
+    /// The most recent leader.
     Leader,
-    /// All but the leader.
+    /// All replicas except the leader that an earlier step selected, or else the current leader.
     Others,
-    /// The next after the leader, by number, that runs.
+    /// The first running replica after the leader, in order of replica number.
     Follower,
-    /// As many as can be missed, drawn.
+    /// A random minority of the largest size.
     Minority,
-    /// The fewest that are more than half, drawn.
+    /// A random majority of the smallest size.
     Majority,
-    /// Those that are healed in the end.
+    /// The replicas that are healed at the end of the fault phase.
     Core,
-    /// Those that acknowledged the newest votes of a quorum, their proposer not among them.
+    /// The replicas that acknowledged the newest slot accepted by a quorum, excluding its proposer.
     Acknowledgers,
-    /// Those that did not, their proposer not among them.
+    /// The replicas that did not acknowledge that slot, excluding its proposer.
     Laggards,
-    /// The only one whose disk still holds a chosen value.
+    /// The replica that holds the last intact copy of a chosen value.
     LastHolder,
-    /// So many, drawn.
+    /// This many random replicas.
     Count(Ranged<Count>),
-    /// These, in order and without doubles.
+    /// The named replicas, sorted and without duplicates.
     Nodes(Vec<Node>),
-    /// One of these selections.
+    /// One of these selections, picked at random.
     Pick(Vec<Select>),
 }
 
-/// The words that select replicas by what they do.
+/// The words that select replicas.
 pub const ROLES: &[&str] = &[
     "all",
     "any",
@@ -65,7 +65,7 @@ pub const ROLES: &[&str] = &[
     "last-holder",
 ];
 
-/// Those of them that can stand on a side of a partition.
+/// The words of [`ROLES`] that are allowed on a side of a partition.
 pub const ROLES_OF_SIDES: &[&str] = &[
     "all",
     "leader",
@@ -85,10 +85,11 @@ fn unknown(text: &str) -> Wrong {
         "{meant}write {}, \"r2\", a list of names, or a number such as 2 or \"1..all\"",
         roles.join(", ")
     );
-    Wrong::new(format!("`{text}` selects no replicas"), "unknown", help)
+    let title = format!("`{text}` is not a selection of replicas");
+    Wrong::new(title, "unknown selection", help)
 }
 
-/// The replica of a name such as `r2`.
+/// Parses a replica name such as `r2`.
 #[must_use]
 pub fn node(text: &str) -> Option<Node> {
     let number: u8 = number(text, 'r')?.try_into().ok()?;
@@ -97,7 +98,7 @@ pub fn node(text: &str) -> Option<Node> {
         .then(|| Node(number - 1))
 }
 
-/// The client of a name such as `c1`.
+/// Parses a client name such as `c1`.
 #[must_use]
 pub fn client(text: &str) -> Option<Client> {
     let number = number(text, 'c')?;
@@ -116,10 +117,10 @@ fn number(text: &str, letter: char) -> Option<u16> {
 }
 
 impl Select {
-    /// Reads a selection that is one string.
+    /// Parses a role, a replica name or a count.
     ///
     /// # Errors
-    /// It selects nothing that can be.
+    /// Fails if `text` is none of these.
     pub fn parse(text: &str) -> Result<Self, Wrong> {
         match text {
             "all" => return Ok(Self::All),
@@ -148,26 +149,26 @@ impl Select {
         count.map(Self::Count)
     }
 
-    /// Reads a list of names.
+    /// Parses a list of replica names.
     ///
     /// # Errors
-    /// An entry is not the name of a replica, or is there twice.
+    /// Fails if an entry is not a replica name or is listed twice.
     pub fn names(names: &[String]) -> Result<Self, Wrong> {
         let mut nodes = Vec::new();
         for name in names {
             let node = node(name).ok_or_else(|| {
                 Wrong::new(
                     format!("`{name}` is not the name of a replica"),
-                    "a list holds names",
+                    "a list may contain only names",
                     format!(
-                        "replicas are named r1 to r{REPLICAS_MAX}; roles stand alone: \"leader\""
+                        "replicas are named r1 to r{REPLICAS_MAX}; write a role without brackets: \"leader\""
                     ),
                 )
             })?;
             if nodes.contains(&node) {
                 return Err(Wrong::new(
-                    format!("`{name}` is there twice"),
-                    "the same replica twice",
+                    format!("`{name}` is listed twice"),
+                    "duplicate name",
                     "name each replica once",
                 ));
             }
@@ -177,7 +178,7 @@ impl Select {
         Ok(Self::Nodes(nodes))
     }
 
-    /// Calls `visit` for this selection and everything that it may be picked from.
+    /// Calls `visit` for this selection and, recursively, for each option of a pick.
     pub fn each(&self, visit: &mut dyn FnMut(&Self)) {
         visit(self);
         if let Self::Pick(options) = self {
@@ -238,10 +239,10 @@ impl<'de> Deserialize<'de> for Select {
     }
 }
 
-/// One that stands on a side of a partition.
+/// A member of a side of a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Member {
-    /// Replicas.
+    /// A replica or a role.
     Replicas(Select),
     /// A client.
     Client(Client),
@@ -266,10 +267,10 @@ impl<'de> Deserialize<'de> for Member {
                 | Select::All),
             ) => Ok(Self::Replicas(select)),
             _ => Err(D::Error::custom(Wrong::new(
-                format!("`{text}` is on no side of a partition"),
-                "unknown",
+                format!("`{text}` cannot be a member of a partition side"),
+                "invalid member",
                 format!(
-                    "a side holds replicas (r1, {}) and clients (c1)",
+                    "a side lists replicas (r1, {}) and clients (c1)",
                     ROLES_OF_SIDES.join(", ")
                 ),
             ))),
@@ -287,7 +288,7 @@ impl<'de> Deserialize<'de> for Replica {
         node(&name).map(Self).ok_or_else(|| {
             D::Error::custom(Wrong::new(
                 format!("`{name}` is not the name of a replica"),
-                "one name",
+                "expected a single name",
                 format!("replicas are named r1 to r{REPLICAS_MAX}"),
             ))
         })
@@ -319,24 +320,24 @@ impl<'de> Deserialize<'de> for Clients {
 fn names<'de, T: PartialEq, D: Deserializer<'de>>(
     deserializer: D,
     named: fn(&str) -> Option<T>,
-    what: &str,
+    noun: &str,
     help: String,
 ) -> Result<Vec<T>, D::Error> {
     let mut found = Vec::new();
     for name in Vec::<String>::deserialize(deserializer)? {
-        let Some(one) = named(&name) else {
-            let title = format!("`{name}` is not the name of {what}");
-            return Err(D::Error::custom(Wrong::new(title, "unknown", help)));
+        let Some(id) = named(&name) else {
+            let title = format!("`{name}` is not the name of {noun}");
+            return Err(D::Error::custom(Wrong::new(title, "unknown name", help)));
         };
-        if found.contains(&one) {
-            let title = format!("`{name}` is there twice");
+        if found.contains(&id) {
+            let title = format!("`{name}` is listed twice");
             return Err(D::Error::custom(Wrong::new(
                 title,
-                "twice",
-                "name each once",
+                "duplicate name",
+                "remove one of them",
             )));
         }
-        found.push(one);
+        found.push(id);
     }
     Ok(found)
 }
@@ -346,7 +347,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn selections_of_all_kinds() {
+    fn parses_roles_names_counts_and_lists() {
         assert_eq!(Select::parse("leader"), Ok(Select::Leader));
         assert_eq!(Select::parse("r2"), Ok(Select::Nodes(vec![Node(1)])));
         assert_eq!(Select::parse("2"), Ok(Select::Count(Ranged::fixed(2))));
@@ -361,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn what_selects_nothing_is_an_error() {
+    fn rejects_invalid_selections() {
         assert!(
             Select::parse("leadr")
                 .unwrap_err()

@@ -1,5 +1,4 @@
-//! Values that are laid on a file, each at its key: those of `--set KEY=VALUE`, and those of a cell of
-//! `[matrix]`.
+//! Assignments of a value to a key path, from `--set KEY=VALUE` or from a `[matrix]` cell.
 
 use std::ops::Range;
 
@@ -8,19 +7,19 @@ use toml::de::{DeTable, DeValue};
 
 use crate::problem::{Problem, Source};
 
-/// An override, `KEY=VALUE`.
+/// A parsed `--set KEY=VALUE` argument.
 pub struct Override {
     keys: Vec<String>,
     place: Range<usize>,
-    /// `v = VALUE` behind so many spaces that its places follow those of the file.
+    /// `v=VALUE`, padded with leading spaces so that the value's span matches the [`Source`].
     padded: String,
 }
 
 impl Override {
-    /// Reads it, and adds it to the source.
+    /// Parses the argument and appends it to `source`.
     ///
     /// # Errors
-    /// It is none.
+    /// Fails if the argument does not have the form `KEY=VALUE`.
     pub fn parse(source: &mut Source, set: &str) -> Result<Self, Problem> {
         let at = source.add_set(set);
         let wrong = |title: &str| {
@@ -33,7 +32,7 @@ impl Override {
         };
         let (key, value) = set
             .split_once('=')
-            .ok_or_else(|| wrong("an override without a value"))?;
+            .ok_or_else(|| wrong("the `--set` argument has no value"))?;
         let is_key = |part: &str| {
             !part.is_empty()
                 && part
@@ -42,13 +41,13 @@ impl Override {
         };
         let keys: Vec<String> = key.trim().split('.').map(str::to_owned).collect();
         if !keys.iter().all(|part| is_key(part)) {
-            return Err(wrong("an override of nothing that could be a key"));
+            return Err(wrong("the `--set` argument has an invalid key"));
         }
         let value_at = at + key.len() + 1 + (value.len() - value.trim_start().len());
         let literal = value.trim();
         let is_toml =
             DeTable::parse(&format!("v={literal}")).is_ok_and(|table| table.get_ref().len() == 1);
-        // What is no TOML is a string without its quotes.
+        // A value that is not valid TOML is an unquoted string.
         let literal = if is_toml {
             literal.to_owned()
         } else {
@@ -61,7 +60,7 @@ impl Override {
         })
     }
 
-    /// What it lays on a file.
+    /// Returns the assignment.
     #[must_use]
     pub fn setting(&self) -> Setting<'_> {
         let document = DeTable::parse(&self.padded).expect("the text was parsed before");
@@ -69,27 +68,27 @@ impl Override {
         Setting {
             keys: self.keys.clone(),
             place: self.place.clone(),
-            value: value.expect("it is the only key"),
+            value: value.expect("the padded text assigns `v`"),
         }
     }
 }
 
-/// A value, and where it belongs.
+/// An assignment of a value to a key path.
 #[derive(Clone, Debug)]
 pub struct Setting<'i> {
-    /// The way to it: tables by name, entries of a list by number.
+    /// The path: table keys by name, list entries by index.
     pub keys: Vec<String>,
-    /// Where the key stands.
+    /// The span of the key.
     pub place: Range<usize>,
-    /// What is there afterwards.
+    /// The new value.
     pub value: Spanned<DeValue<'i>>,
 }
 
 impl<'i> Setting<'i> {
-    /// Lays it on a file.
+    /// Applies the assignment to a document, and creates missing tables.
     ///
     /// # Errors
-    /// The file has no such place.
+    /// Fails if the path leads through a scalar or past the end of a list.
     pub fn put(&self, root: &mut DeTable<'i>) -> Result<(), Problem> {
         let mut keys = self.keys.clone();
         if keys == ["subject"] && self.value.get_ref().is_str() {
@@ -110,7 +109,7 @@ impl<'i> Setting<'i> {
         }
         let place = table
             .get_mut(first.as_str())
-            .expect("it is there or was just made");
+            .expect("a missing key was just inserted");
         self.put_in(place, rest)
     }
 
@@ -126,20 +125,20 @@ impl<'i> Setting<'i> {
                     .parse::<usize>()
                     .ok()
                     .and_then(|index| array.get_mut(index));
-                let element =
-                    element.ok_or_else(|| self.no_way(next, "lists are numbered from 0"))?;
+                let element = element
+                    .ok_or_else(|| self.bad_path(next, "write the index of an entry, from 0"))?;
                 self.put_in(element, &rest[1..])
             }
-            _ => Err(self.no_way(next, "what is before it is a value, not a table")),
+            _ => Err(self.bad_path(next, "its parent is a value, not a table")),
         }
     }
 
-    fn no_way(&self, key: &str, why: &str) -> Problem {
+    fn bad_path(&self, key: &str, help: &str) -> Problem {
         Problem::at(
             self.place.clone(),
-            format!("the override finds no `{key}`"),
-            "no such place",
-            why,
+            format!("cannot set `{key}`"),
+            "invalid key path",
+            help,
         )
     }
 }

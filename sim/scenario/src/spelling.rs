@@ -1,6 +1,8 @@
-//! Finds keys and names that do not exist, keys that are missing, and values that are none, by the
-//! vocabulary and before anything is made of them: so all are told at once, each in its place, with
-//! what was probably meant. Values are read here as their forms read them later.
+//! Validates each key and value of a document against the key table, before deserialization.
+//!
+//! Serde stops at the first error. This pass reports every unknown key, missing key, unknown name
+//! and invalid value at once, each with its span and a suggestion. It parses values with the same
+//! types that the raw tables use.
 
 use std::ops::Range;
 
@@ -20,7 +22,7 @@ use crate::value::{Choice, Shape, nearest};
 use crate::vocabulary::{Key, Kind, Table, read};
 use crate::words::{DISTRIBUTION, FILE, PICK, TIME};
 
-/// All keys and names that do not exist, and keys that are missing.
+/// Returns the errors in the individual keys and values of a document, in source order.
 #[must_use]
 pub fn check(document: &DeTable<'_>, names: &Names, source: &Source) -> Vec<Problem> {
     check_with_warnings(document, names, source).0
@@ -32,7 +34,7 @@ pub(super) fn check_with_warnings(
     names: &Names,
     source: &Source,
 ) -> (Vec<Problem>, Vec<Problem>) {
-    let text = |table: &DeTable<'_>| {
+    let subject_name = |table: &DeTable<'_>| {
         let subject = table.get("subject").map(Spanned::get_ref)?;
         let section = subject.as_table();
         let name = section.map_or(Some(subject), |own| own.get("name").map(Spanned::get_ref));
@@ -43,8 +45,10 @@ pub(super) fn check_with_warnings(
     let mut speller = Speller {
         names,
         source,
-        subject: repro.and_then(text).or_else(|| text(document)),
-        pinned: repro.is_some(),
+        subject: repro
+            .and_then(subject_name)
+            .or_else(|| subject_name(document)),
+        is_reproducer: repro.is_some(),
         problems: Vec::new(),
         warnings: Vec::new(),
     };
@@ -57,10 +61,11 @@ pub(super) fn check_with_warnings(
 struct Speller<'a> {
     names: &'a Names,
     source: &'a Source,
-    /// The engine under test; none: the usual one.
+    /// The system under test, if the file names one.
     subject: Option<String>,
-    /// This is a run that was, perhaps of a scenario of no engine.
-    pinned: bool,
+    /// A reproducer names its system even if its scenario did not, so it may still use the message
+    /// kinds and file names of other systems.
+    is_reproducer: bool,
     problems: Vec<Problem>,
     warnings: Vec<Problem>,
 }
@@ -85,7 +90,7 @@ impl Speller<'_> {
             .filter(|key| key.required && !table.contains_key(key.name))
         {
             let title = format!("the key `{}` is missing", key.name);
-            let help = format!("add `{} = ..`: {}", key.name, key.doc);
+            let help = format!("add `{} = ..`. {}", key.name, key.doc);
             self.problems.push(match place {
                 Some(place) => Problem::at(
                     place.clone(),
@@ -98,15 +103,14 @@ impl Speller<'_> {
         }
     }
 
-    /// Follows a value that is a table, or a list of tables, to its own keys; reads what is neither,
-    /// and looks names up.
+    /// Validates the value of the key `name`, recursing into tables, lists and picks.
     fn value_of(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: Kind) {
         let place = value.span();
         match (value.get_ref(), kind) {
             (DeValue::Datetime(date), _) => {
-                let title = format!("the date `{date}` does not belong here");
-                let help = format!("`{name}` takes no date: put a text into quotes");
-                self.wrong(place, title, "of another type", help);
+                let title = format!("the date `{date}` is not valid here");
+                let help = format!("`{name}` does not take a date: put a string in quotes");
+                self.wrong(place, title, "wrong type", help);
             }
             (
                 DeValue::Table(table),
@@ -139,7 +143,7 @@ impl Speller<'_> {
             }
             (DeValue::Array(list), Kind::Groups) => {
                 for member in list.iter().filter_map(|side| side.get_ref().as_array()) {
-                    member.iter().for_each(|one| self.reads::<Member>(one));
+                    member.iter().for_each(|entry| self.reads::<Member>(entry));
                 }
                 if list.iter().any(|side| !side.get_ref().is_array()) {
                     self.reads::<Vec<Vec<Member>>>(value);
@@ -148,12 +152,12 @@ impl Speller<'_> {
             (DeValue::Array(_), Kind::WordsOr(_, known)) if known.key("groups").is_some() => {
                 self.wrong(
                     place,
-                    format!("this is no value of `{name}`"),
-                    "sides without their key",
+                    format!("invalid value for `{name}`"),
+                    "a list of sides needs the key `groups`",
                     format!("write {name} = {{ groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }}"),
                 );
             }
-            (DeValue::Array(list), Kind::Loose) => list.iter().for_each(|one| self.loose(one)),
+            (DeValue::Array(list), Kind::Loose) => list.iter().for_each(|entry| self.loose(entry)),
             (DeValue::Array(list), Kind::AllNamed(naming) | Kind::SomeNamed(naming)) => {
                 if list.is_empty() && matches!(kind, Kind::SomeNamed(_)) {
                     self.reads::<Kinds>(value);
@@ -190,7 +194,7 @@ impl Speller<'_> {
         }
     }
 
-    /// A value with nothing in it to follow.
+    /// Validates a value that has no nested keys.
     fn leaf(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: Kind) {
         match kind {
             Kind::Text | Kind::FilePrefix | Kind::Named(_) | Kind::Digest => {
@@ -209,7 +213,8 @@ impl Speller<'_> {
                 }
                 let words: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
                 let help = format!("write [{}]", words.join(", "));
-                self.wrong(value.span(), "no such pair", "unknown", help);
+                let title = format!("invalid value for `{name}`");
+                self.wrong(value.span(), title, "not the allowed list", help);
             }
             Kind::Distribution => self.reads::<Shape>(value),
             Kind::Replicas | Kind::ReplicasOr(_) => self.reads::<Select>(value),
@@ -234,7 +239,7 @@ impl Speller<'_> {
             Kind::Core => self.reads::<Core>(value),
             Kind::Endings => self.reads::<Endings>(value),
             Kind::Groups => self.reads::<Vec<Vec<Member>>>(value),
-            // Bounds are looked at by who knows the key.
+            // `walk` checks the bounds of the key.
             Kind::Quantity(measure) | Kind::PerReplica(measure) => {
                 self.problems.extend((measure.read)(value).err());
                 if measure.is_percentage() {
@@ -244,23 +249,18 @@ impl Speller<'_> {
             Kind::Whole => {
                 if whole(value.get_ref()).is_none() {
                     let help = "write it without a fraction, a unit or quotes: 3";
-                    self.wrong(
-                        value.span(),
-                        "this is no whole number",
-                        "not a number",
-                        help,
-                    );
+                    self.wrong(value.span(), "expected an integer", "not an integer", help);
                 }
             }
             Kind::Options | Kind::Matrix | Kind::Subject | Kind::Table(_) | Kind::Tables(_) => {}
         }
     }
 
-    /// The settings of the engine under test, and its name.
+    /// Validates the `[subject]` section.
     fn own(&mut self, own: &DeTable<'_>) {
         for (key, value) in own {
             let name = key.get_ref();
-            // An override is for the engine under test, and may come by a file that names another one.
+            // A `--set` argument applies to every file of a sweep, even one that names another system.
             let is_set = self.source.is_set(&key.span());
             let subject = self.subject.as_deref().filter(|_| !is_set);
             let known: Vec<_> = self.names.own(subject).collect();
@@ -274,11 +274,11 @@ impl Speller<'_> {
                     .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
                 let names: Vec<&str> = ["name"].into_iter().chain(names).collect();
                 let help = format!(
-                    "{meant}allowed: {}; what all engines have is in [engine]",
+                    "{meant}allowed: {}; settings common to all engines belong in [engine]",
                     names.join(", ")
                 );
                 let title = format!("unknown key `{name}`");
-                self.wrong(key.span(), title, "no setting of this engine", help);
+                self.wrong(key.span(), title, "not a setting of this engine", help);
             }
         }
     }
@@ -304,8 +304,8 @@ impl Speller<'_> {
             let help = format!("write one of {allowed}");
             self.wrong(
                 value.span(),
-                format!("this is no value of `{name}`"),
-                "unknown",
+                format!("invalid value for `{name}`"),
+                "not a string",
                 help,
             );
             return;
@@ -317,13 +317,13 @@ impl Speller<'_> {
             .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
         self.wrong(
             value.span(),
-            format!("`{text}` is no value of `{name}`"),
-            "unknown",
+            format!("`{text}` is not a valid value for `{name}`"),
+            "unknown value",
             format!("{meant}write one of {allowed}"),
         );
     }
 
-    /// `{ pick = [..] }`: each option is one that could stand alone.
+    /// Validates `{ pick = [..] }`. Each option must be a valid value of the key by itself.
     fn pick(&mut self, name: &str, table: &DeTable<'_>, kind: Kind, place: &Range<usize>) {
         self.walk(table, &PICK, Some(place));
         let Some(options) = table.get("pick") else {
@@ -332,8 +332,8 @@ impl Speller<'_> {
         match options.get_ref().as_array() {
             Some(list) if list.is_empty() => self.wrong(
                 options.span(),
-                "nothing to pick from",
-                "an empty list",
+                "`pick` has no options",
+                "empty list",
                 "write `{ pick = [..] }` with at least one value",
             ),
             Some(list) => {
@@ -343,7 +343,7 @@ impl Speller<'_> {
             }
             None => self.wrong(
                 options.span(),
-                "this is no list to pick from",
+                "`pick` needs a list",
                 "not a list",
                 "write `{ pick = [..] }`",
             ),
@@ -358,23 +358,23 @@ impl Speller<'_> {
                 }
                 _ => format!("write [[{name}]] on a line of its own, and its keys below"),
             };
-            (format!("`{name}` is a list of tables"), help)
+            (format!("`{name}` must be a list of tables"), help)
         } else if FILE
             .key(name)
             .is_some_and(|key| matches!(key.kind, Kind::Table(_)))
         {
             let help = format!("write [{name}] on a line of its own, and its keys below");
-            (format!("`{name}` is a section"), help)
+            (format!("`{name}` must be a section"), help)
         } else {
             (
-                format!("`{name}` is a table"),
+                format!("`{name}` must be a table"),
                 format!("write {name} = {{ KEY = VALUE }}"),
             )
         };
         self.wrong(place, title, "not a table", help);
     }
 
-    /// Something that a file's disk held.
+    /// Validates an entry of `strikes.keep`, which names an unsynced part of a file.
     fn loose(&mut self, value: &Spanned<DeValue<'_>>) {
         let before = self.problems.len();
         self.reads::<String>(value);
@@ -384,7 +384,7 @@ impl Speller<'_> {
         match Loose::try_from(text.to_owned()) {
             Err(help) => {
                 let (title, help) = help.split_once(": ").unwrap_or((&help, ""));
-                self.wrong(value.span(), title, "unknown", help);
+                self.wrong(value.span(), title, "invalid entry", help);
             }
             Ok(loose) if self.problems.len() == before => {
                 let unknown = self.file(loose.file.as_str(), value.span());
@@ -394,13 +394,13 @@ impl Speller<'_> {
         }
     }
 
-    /// Returns a problem if no file of the subject has this name or prefix.
+    /// Returns a problem if no file of the system under test has this name or prefix.
     fn file(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
         let known = self.names.files(self.subject.as_deref());
         let fits = |known: &str| known.starts_with(prefix) || prefix.starts_with(known);
-        // A scenario that names no engine may be one of the library.
-        let of_any = self.pinned || self.subject.is_none();
-        let library = self.names.files.iter().filter(|_| of_any);
+        // A scenario that names no system may be a built-in one, written for another engine.
+        let is_generic = self.is_reproducer || self.subject.is_none();
+        let library = self.names.files.iter().filter(|_| is_generic);
         if known.is_empty() || known.iter().chain(library).any(|known| fits(known)) {
             return None;
         }
@@ -408,13 +408,13 @@ impl Speller<'_> {
             .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
         Some(Problem::at(
             place,
-            format!("no file of this engine begins with `{prefix}`"),
+            format!("no file of this engine starts with `{prefix}`"),
             "matches nothing",
-            format!("{meant}its files begin with {}", known.join(", ")),
+            format!("{meant}its file names start with {}", known.join(", ")),
         ))
     }
 
-    /// A number, or the ends of a quantity, within the bounds of its key.
+    /// Checks an integer, or both ends of a quantity, against the bounds of its key.
     fn bounded(&mut self, value: &Spanned<DeValue<'_>>, key: &Key) {
         let Some(bounds) = key.bounds else { return };
         let (low, high, shown) = match key.kind {
@@ -433,11 +433,11 @@ impl Speller<'_> {
         if bounds.min <= low && high <= bounds.max {
             return;
         }
-        let what = match shown {
+        let value_text = match shown {
             (low, high) if low == high => low,
             (low, high) => format!("{low} to {high}"),
         };
-        let title = format!("{what} is out of bounds");
+        let title = format!("{value_text} is out of bounds");
         self.wrong(value.span(), title, "out of bounds", bounds.help);
     }
 
@@ -447,9 +447,9 @@ impl Speller<'_> {
             self.problems.push(Problem::at(
                 place,
                 format!("`{digest}` is not a digest"),
-                "unreadable",
-                "a digest has 16 hexadecimal digits in lower case, as `synod replay` prints them: \
-                 leave it out, and none is compared",
+                "invalid digest",
+                "a digest is 16 lowercase hexadecimal digits, as `synod replay` prints it; remove \
+                 the key to skip the comparison",
             ));
         }
     }
@@ -463,17 +463,17 @@ impl Speller<'_> {
         also: &[&'static str],
     ) -> Option<Problem> {
         let mut known = self.names.of(naming, self.subject.as_deref());
-        // A scenario that names no engine may be run with any.
-        let any = self.subject.is_none() || (self.pinned && !known.is_empty());
+        // A scenario that names no system may run on any of them.
+        let any = self.subject.is_none() || (self.is_reproducer && !known.is_empty());
         if naming == Naming::Message && any {
             known = self.names.all(naming);
         }
         if known.is_empty() && naming == Naming::Bug {
             return Some(Problem::at(
                 place.clone(),
-                "in this engine no bug can be planted",
-                "no bugs",
-                "leave it out",
+                "this engine has no injectable bugs",
+                "unknown bug",
+                "remove `bug`",
             ));
         }
         if known.is_empty() {
@@ -487,13 +487,13 @@ impl Speller<'_> {
         let meant = nearest(name, known.iter().copied())
             .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
         let all = match naming {
-            Naming::Bug => "`synod bugs list` shows all".to_owned(),
+            Naming::Bug => "`synod bugs list` lists all bugs".to_owned(),
             _ => format!("known: {}", known.join(", ")),
         };
         Some(Problem::at(
             place.clone(),
             format!("`{name}` is not {}", naming.what()),
-            "unknown",
+            "unknown name",
             format!("{meant}{all}"),
         ))
     }
@@ -512,11 +512,11 @@ fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
         value.span(),
         format!("`{bare}` is read as {bare}%"),
         "no unit",
-        format!("write \"{bare}%\" if that is meant"),
+        format!("write \"{bare}%\" to confirm the unit"),
     ))
 }
 
-/// The whole number that stands there.
+/// Returns the value if it is an integer.
 fn whole(value: &DeValue<'_>) -> Option<i128> {
     let number = value.as_integer()?;
     i128::from_str_radix(number.as_str(), number.radix()).ok()
@@ -530,7 +530,7 @@ fn unknown(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem 
     let keys = known.names(false).join(", ");
     let allowed = if known.verbs {
         format!(
-            "verbs: {}; other keys: {keys}",
+            "actions: {}; other keys: {keys}",
             known.names(true).join(", ")
         )
     } else {

@@ -1,5 +1,5 @@
-//! From the steps of a file to the steps of a scenario: one verb each, on replicas and clients that
-//! exist.
+//! Validates the steps and the nemesis and converts them to the scenario model. Each step has
+//! exactly one action and refers only to replicas and clients that exist.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,38 +17,38 @@ use crate::value::{Ranged, name};
 use crate::verbs::{FaultForm, NemesisFaultForm, StepForm};
 use crate::words::STEP;
 
-/// Who plays in the scenario, and where its text is.
+/// Converts raw steps to the scenario model and collects their errors.
 pub struct Cast<'a> {
-    /// The file.
+    /// The text of the file.
     pub source: &'a Source,
-    /// Replicas of the smallest cluster that can be drawn.
+    /// The size of the smallest cluster that a seed can draw.
     pub replicas: u8,
-    /// Replicas of the largest.
+    /// The size of the largest cluster that a seed can draw.
     pub largest: u8,
-    /// Clients of the workload, at least.
+    /// The smallest number of workload clients that a seed can draw.
     pub clients: u16,
-    /// Operations of the workload and of the steps together, at most.
+    /// The most operations that the workload and the steps can invoke together.
     pub operations: i64,
-    /// Clients that steps invoke.
+    /// The clients that `invoke` steps use.
     pub invoked: BTreeSet<Client>,
-    /// The file is a reproducer: its values were drawn, and may have come out as nothing.
+    /// Whether the file is a reproducer, whose values were drawn and may be zero or empty.
     pub pinned: bool,
     /// The highest number that a step may have.
     pub highest: FaultNumber,
-    /// Damage may go beyond what can be survived.
+    /// Whether corruption may exceed the fault budget.
     pub unlimited: bool,
-    /// Whether all of the file is here.
+    /// Whether invalid entries have been removed from the file.
     pub extent: Extent,
-    /// What was found wrong.
+    /// The errors found so far.
     pub problems: Vec<Problem>,
 }
 
-/// How much of a file is here.
+/// Whether a file is validated in full, or after its invalid entries have been removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Extent {
-    /// All of it.
+    /// The whole file.
     Whole,
-    /// What is right in itself: what there is none of may have been left out.
+    /// Only the valid entries. A missing item is not an error, because it may have been removed.
     Part,
 }
 
@@ -63,7 +63,7 @@ impl Cast<'_> {
         self.problems.push(Problem::at(place, title, label, help));
     }
 
-    /// All steps, as far as they are right.
+    /// Converts the steps, and omits those that have no valid action.
     pub fn steps(&mut self, forms: Vec<Spanned<StepForm>>) -> Vec<Step> {
         for form in &forms {
             if let Some(invoke) = &form.get_ref().invoke {
@@ -73,9 +73,9 @@ impl Cast<'_> {
         if forms.len() > usize::from(self.highest.0) {
             self.problems.push(Problem::at(
                 forms[usize::from(self.highest.0)].span(),
-                format!("a script of {} steps", forms.len()),
-                "too many",
-                format!("it has at most {}: leave the others out", self.highest.0),
+                format!("the script has {} steps", forms.len()),
+                "first step over the limit",
+                format!("a script has at most {} steps", self.highest.0),
             ));
             return Vec::new();
         }
@@ -87,24 +87,24 @@ impl Cast<'_> {
             .collect()
     }
 
-    /// The numbers of the steps: those that are written, and for the others their places, or the
-    /// next number that nobody has.
+    /// Assigns the step numbers. A step without a `number` key gets its position, or the next
+    /// unused number after that.
     fn numbers(&mut self, forms: &[Spanned<StepForm>]) -> Vec<FaultNumber> {
         let mut taken = BTreeSet::new();
         for number in forms
             .iter()
             .filter_map(|form| form.get_ref().number.as_ref())
         {
-            let wrong = match *number.get_ref() {
+            let help = match *number.get_ref() {
                 high if high > self.highest.0 => {
-                    Some("write a number up to 60,000, or up to 30,000 beside a nemesis")
+                    Some("write a number up to 60,000, or up to 30,000 if there is a nemesis")
                 }
-                one if !taken.insert(one) => Some("two steps have this number: change one of them"),
+                used if !taken.insert(used) => Some("two steps have this number: change one"),
                 _ => None,
             };
-            if let Some(help) = wrong {
+            if let Some(help) = help {
                 let place = self.source.key_of(number.span(), "number");
-                self.wrong(place, "a number that is not its own", "not its own", help);
+                self.wrong(place, "invalid step number", "not available", help);
             }
         }
         let mut numbers = Vec::with_capacity(forms.len());
@@ -162,9 +162,9 @@ impl Cast<'_> {
         if let (Some(at), Some(_)) = (&form.at, &form.after) {
             self.wrong(
                 self.source.key_of(at.span(), "at"),
-                "both `at` and `after`",
-                "a step has one of them",
-                "`at` is a time of the run; `after` counts from the step before",
+                "a step cannot have both `at` and `after`",
+                "conflicts with `after`",
+                "`at` counts from the start of the run, `after` from the end of the previous step",
             );
         }
         let when = match (form.at, form.after) {
@@ -182,12 +182,12 @@ impl Cast<'_> {
         })
     }
 
-    /// The one verb that is there.
+    /// Returns the only action of a step or nemesis entry, or reports that it has none or several.
     fn only<T>(
         &mut self,
         mut verbs: Vec<(&'static str, Range<usize>, T)>,
         place: &Range<usize>,
-        what: &str,
+        entry: &str,
     ) -> Option<(&'static str, Range<usize>, T)> {
         verbs.sort_by_key(|(_, at, _)| at.start);
         let names: Vec<_> = verbs.iter().map(|(name, ..)| format!("`{name}`")).collect();
@@ -195,9 +195,9 @@ impl Cast<'_> {
             let (at, name) = (self.source.key_of(at.clone(), name), *name);
             self.wrong(
                 at,
-                format!("several verbs in a {what}: {}", names.join(", ")),
-                "a second verb",
-                format!("a {what} has exactly one verb: give `{name}` a {what} of its own"),
+                format!("a {entry} has several actions: {}", names.join(", ")),
+                "second action",
+                format!("a {entry} has exactly one action: move `{name}` to its own {entry}"),
             );
             return None;
         }
@@ -205,9 +205,9 @@ impl Cast<'_> {
             let verbs = STEP.names(true).join(", ");
             self.wrong(
                 place.clone(),
-                format!("a {what} without a verb"),
-                "does nothing",
-                format!("verbs: {verbs}"),
+                format!("a {entry} has no action"),
+                "no action",
+                format!("add one of: {verbs}"),
             );
         }
         verbs.pop()
@@ -219,7 +219,7 @@ impl Cast<'_> {
         for select in &selects {
             self.exists(select, place);
         }
-        let roles = |select: &Select| {
+        let is_role = |select: &Select| {
             matches!(
                 select,
                 Select::Leader
@@ -231,22 +231,22 @@ impl Cast<'_> {
                     | Select::Core
             )
         };
-        if fault.damages() && !self.unlimited && selects.iter().any(roles) {
-            let help = "damage stays within the redundancy budget, which is drawn up front: write \
-                        a number of replicas, or names";
+        if fault.damages() && !self.unlimited && selects.iter().any(is_role) {
+            let help = "the corruptible replicas are drawn before the run: write a number or \
+                        names, or write budget = \"none\" in [nemesis]";
             self.wrong(
                 place.clone(),
-                "whose disk is damaged must be known beforehand",
-                "a role, or everybody",
+                "this selection of replicas could exceed the fault budget",
+                "not allowed for corruption or disk loss",
                 help,
             );
         }
         if self.unlimited && matches!(fault, FaultForm::MisdirectedWrite(_)) {
             self.wrong(
                 place.clone(),
-                "nothing reveals a misdirected write on every copy",
-                "without a budget",
-                "leave it out: past the budget only damage that can be seen is judged",
+                "`misdirected-write` requires a fault budget",
+                "not allowed with budget = \"none\"",
+                "no engine can detect a misdirected write on every copy: remove this fault",
             );
         }
         match fault {
@@ -266,8 +266,8 @@ impl Cast<'_> {
         if form.shape.is_some() == form.groups.is_some() {
             self.wrong(
                 place.clone(),
-                "a partition has a `shape` or `groups`",
-                "neither, or both",
+                "a partition needs exactly one of `shape` and `groups`",
+                "neither key, or both",
                 "write { shape = \"halves\" } or { groups = [[\"leader\", \"c1\"], [\"others\"]] }",
             );
         }
@@ -278,43 +278,47 @@ impl Cast<'_> {
         self.order(form, cuts, place);
     }
 
-    /// What a shape is said to go by.
+    /// Checks that `order` and `clients` are consistent with each other and with the shape.
     fn order(&mut self, form: &PartitionForm, cuts: &[Cut], place: &Range<usize>) {
         if let Some(Parted::Share(_)) = &form.clients {
             if form.order.is_some() {
-                let help = "beside an `order` clients are named: clients = [\"c1\"]";
-                let title = "an `order` whose clients are drawn";
-                self.wrong(place.clone(), title, "half drawn", help);
+                let help = "with `order`, list the clients by name: clients = [\"c1\"]";
+                let title = "`order` cannot be combined with a random share of clients";
+                self.wrong(place.clone(), title, "conflicting keys", help);
             }
             return;
         }
         let Some(Replicas(order)) = &form.order else {
             if form.clients.is_some() {
-                let help = "write the `order` of the replicas as well, or clients = \"half\", \
+                let help = "add `order`, or write clients = \"half\", \
                             \"all\" or \"none\"";
                 self.wrong(
                     place.clone(),
-                    "`clients` by name without an `order`",
-                    "half a cut",
+                    "a list of `clients` requires `order`",
+                    "`order` is missing",
                     help,
                 );
             }
             return;
         };
         let [cut] = cuts else {
-            let help = "an `order` goes with one `shape`";
-            self.wrong(place.clone(), "an `order` of no shape", "of what?", help);
+            let title = "`order` requires a single `shape`";
+            let help = "write one shape instead of a pick or `groups`, or remove `order`";
+            self.wrong(place.clone(), title, "no single shape", help);
             return;
         };
         if cut.is_of_sides() {
             let help = "write the sides: { groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }";
-            let title = format!("`{}` has no order", name(*cut));
-            self.wrong(place.clone(), title, "says nothing", help);
+            let title = format!("`{}` does not take an `order`", name(*cut));
+            self.wrong(place.clone(), title, "not allowed for this shape", help);
         }
         if self.replicas != self.largest || order.len() != usize::from(self.replicas) {
-            let help = "an `order` names every replica once, and `cluster.replicas` is one number";
-            let title = format!("an order of {} for another number of replicas", order.len());
-            self.wrong(place.clone(), title, "does not fit", help);
+            let help = "list every replica once, and set `cluster.replicas` to a single number";
+            let title = format!(
+                "`order` lists {} replicas, not the whole cluster",
+                order.len()
+            );
+            self.wrong(place.clone(), title, "wrong length", help);
         }
         self.exists(&Select::Nodes(order.clone()), place);
         let Some(Parted::Named(Clients(clients))) = &form.clients else {
@@ -329,8 +333,8 @@ impl Cast<'_> {
         if groups.len() < 2 || groups.iter().any(Vec::is_empty) {
             self.wrong(
                 place.clone(),
-                "a partition needs two sides or more",
-                "too few, or an empty one",
+                "a partition needs at least two non-empty sides",
+                "too few sides, or an empty side",
                 "write groups = [[\"leader\", \"c1\"], [\"others\", \"c2\"]]",
             );
         }
@@ -339,9 +343,9 @@ impl Cast<'_> {
             if seen.contains(&member) {
                 self.wrong(
                     place.clone(),
-                    "somebody is on two sides of a partition",
-                    "there twice",
-                    "name each once; who is on no side reaches everybody",
+                    "a replica or client appears twice in a partition",
+                    "duplicate member",
+                    "list each at most once; one that is on no side keeps all its links",
                 );
             }
             seen.push(member);
@@ -362,9 +366,9 @@ impl Cast<'_> {
             };
             let invoked: Vec<String> = self.invoked.iter().map(ToString::to_string).collect();
             let steps = if invoked.is_empty() {
-                "no step invokes a client".to_owned()
+                "there is no `invoke` step".to_owned()
             } else {
-                format!("steps invoke {}", invoked.join(", "))
+                format!("`invoke` steps use {}", invoked.join(", "))
             };
             self.wrong(
                 self.source.find(place.clone(), &name),
@@ -375,7 +379,7 @@ impl Cast<'_> {
         }
     }
 
-    /// Replicas that must exist, and numbers that a cluster must have.
+    /// Checks that the smallest cluster has the named replicas, or the selected number of replicas.
     pub(super) fn exists(&mut self, select: &Select, place: &Range<usize>) {
         let replicas = self.replicas;
         match select {
@@ -393,9 +397,9 @@ impl Cast<'_> {
                 if nodes.is_empty() {
                     self.wrong(
                         place.clone(),
-                        "a list without replicas",
-                        "nobody",
-                        "name at least one",
+                        "the list of replicas is empty",
+                        "empty list",
+                        "name at least one replica",
                     );
                 }
             }
@@ -408,7 +412,7 @@ impl Cast<'_> {
                 );
                 self.wrong(
                     place.clone(),
-                    "a number of replicas that the cluster does not have",
+                    "the number of replicas is out of range",
                     "too few or too many",
                     help,
                 );
@@ -417,7 +421,7 @@ impl Cast<'_> {
         }
     }
 
-    /// A selection that must be decided without a draw.
+    /// Checks that a selection exists and needs no random draw.
     pub(super) fn known(&mut self, select: &Select, place: &Range<usize>, verb: &str) {
         self.exists(select, place);
         if matches!(
@@ -427,14 +431,15 @@ impl Cast<'_> {
             let help = "write \"all\", \"leader\", \"others\", \"follower\", \"core\", or names";
             self.wrong(
                 place.clone(),
-                format!("`{verb}` needs to know whom"),
-                "a number says only how many",
+                format!("`{verb}` needs specific replicas"),
+                "a random selection",
                 help,
             );
         }
     }
 
-    /// The nemesis, as far as it is right; none when it is there for its budget alone.
+    /// Converts the nemesis, and omits its invalid faults. Returns `None` if the section only sets
+    /// `budget` or lacks `every`.
     pub fn nemesis(&mut self, spanned: Spanned<NemesisForm>) -> Option<Nemesis> {
         let place = spanned.span();
         let form = spanned.into_inner();
@@ -447,9 +452,9 @@ impl Cast<'_> {
             }
             self.wrong(
                 place,
-                "a nemesis without a pace",
-                "when?",
-                "say how long it is between two faults: every = \"200ms..2s\"",
+                "`[nemesis]` needs the key `every`",
+                "no `every` here",
+                "add the interval between faults: every = \"200ms..2s\"",
             );
             return None;
         };

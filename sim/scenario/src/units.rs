@@ -1,22 +1,24 @@
-//! Quantities as a scenario writes them: a number with a unit in a string (`"150ms"`, `"5%"`,
-//! `"64MiB"`), kept as an integer of the smallest unit. A fraction is allowed where it comes out
-//! whole (`"1.5ms"`); floats never appear. Command-line flags use the same grammar.
+//! Quantities with units, such as `"150ms"`, `"5%"` and `"64MiB"`. Scenario files and command-line
+//! flags share this grammar.
+//!
+//! A quantity is stored as an integer in its smallest unit. A decimal such as `"1.5ms"` must be a
+//! whole number of that unit; no floating-point arithmetic is used.
 
 use std::fmt;
 
-/// What is wrong with a value: a sentence, what to write under the place, and what would be right.
+/// The three texts of an error or warning.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Wrong {
     /// The error's first line.
     pub title: String,
-    /// Stands under the underlined place.
+    /// The text under the underlined span.
     pub label: String,
-    /// What is allowed.
+    /// The suggested fix.
     pub help: String,
 }
 
 impl Wrong {
-    /// All three texts.
+    /// Creates a message.
     pub fn new(
         title: impl Into<String>,
         label: impl Into<String>,
@@ -30,8 +32,7 @@ impl Wrong {
     }
 }
 
-/// The three texts on a line each: serde's errors carry only one text, and `problem` takes it apart
-/// again.
+/// Writes one text per line. A serde error carries a single string, which `problem` splits again.
 impl fmt::Display for Wrong {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}\n{}\n{}", self.title, self.label, self.help)
@@ -40,18 +41,18 @@ impl fmt::Display for Wrong {
 
 /// A kind of quantity.
 pub trait Unit {
-    /// `a time`.
+    /// A noun phrase for error messages, such as `a time`.
     const WHAT: &'static str;
-    /// `"150ms", "2s"`.
+    /// Example values for error messages, such as `"150ms", "2s"`.
     const EXAMPLE: &'static str;
-    /// The suffixes and how many of the smallest unit each is; the first that divides a value
-    /// evenly shows it.
+    /// Each suffix with its size in the smallest unit. [`show`] uses the first that divides the
+    /// value evenly.
     const SUFFIXES: &'static [(&'static str, i64)];
     /// The smallest value.
     const MIN: i64;
     /// The largest value.
     const MAX: i64;
-    /// Whether a bare TOML integer is one.
+    /// Whether a TOML integer without a suffix is valid.
     const BARE: bool;
     /// The suffix of a number that is written without one.
     const IMPLIED_SUFFIX: &'static str = "";
@@ -98,13 +99,13 @@ const TIMES: &[(&str, i64)] = &[
 const YEAR: i64 = 365 * 24 * 3_600 * 1_000_000_000;
 
 unit!(
-    /// A length of time or a moment of the run, in nanoseconds.
+    /// A duration, or a time since the start of the run, in nanoseconds.
     Time, "a time", "\"150ms\", \"2s\" or \"1ms..5ms\"", 0, YEAR, false, TIMES,
     COMPOUND: bool = true
 );
 unit!(
-    /// A time either way, in nanoseconds.
-    Offset, "a time, either way", "\"-200ms..200ms\"", -YEAR, YEAR, false, TIMES,
+    /// A signed duration, in nanoseconds.
+    Offset, "a signed time", "\"-200ms..200ms\"", -YEAR, YEAR, false, TIMES,
     COMPOUND: bool = true
 );
 unit!(
@@ -117,7 +118,7 @@ unit!(
 );
 unit!(
     /// A clock's rate error, in parts per million.
-    Drift, "a rate error", "\"-200ppm..200ppm\"", -500_000, 500_000, false, &[
+    Drift, "a clock drift", "\"-200ppm..200ppm\"", -500_000, 500_000, false, &[
         ("ppm", 1),
         ("%", 10_000),
     ]
@@ -132,18 +133,18 @@ unit!(
     ]
 );
 unit!(
-    /// A number of things.
+    /// A count, which has no unit.
     Count, "a number", "3 or \"1..8\"", 0, 1_000_000_000, true, &[("", 1)]
 );
 unit!(
-    /// So many a second.
-    Pace, "a pace", "\"50/s\"", 1, 1_000_000, false, &[("/s", 1)]
+    /// A number of requests per second.
+    Pace, "a request rate", "\"50/s\"", 1, 1_000_000, false, &[("/s", 1)]
 );
 
-/// Reads one quantity.
+/// Parses a quantity into its smallest unit.
 ///
 /// # Errors
-/// Not a number, another unit, a fraction that is not whole, or out of bounds.
+/// Fails if the number or suffix is invalid, or if the value is fractional or out of range.
 pub fn parse<U: Unit>(text: &str) -> Result<i64, Wrong> {
     let value = i64::try_from(parse_unbounded::<U>(text)?).map_err(|_| not_whole::<U>(text))?;
     within::<U>(value)
@@ -189,22 +190,22 @@ pub fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
 
 fn not_whole<U: Unit>(text: &str) -> Wrong {
     Wrong::new(
-        format!("`{text}` cannot be counted in whole steps"),
+        format!("`{text}` cannot be represented exactly"),
         "not a whole number of the smallest unit, or too large",
         format!("write {}", U::EXAMPLE),
     )
 }
 
-/// The value when it is within the unit's bounds.
+/// Returns `value` if it is within the unit's bounds.
 ///
 /// # Errors
-/// It is not.
+/// Fails with a message that gives the bounds.
 pub fn within<U: Unit>(value: i64) -> Result<i64, Wrong> {
     if (U::MIN..=U::MAX).contains(&value) {
         return Ok(value);
     }
     let bounds = format!(
-        "{} goes from {} to {}",
+        "{} must be between {} and {}",
         U::WHAT,
         show::<U>(U::MIN),
         show::<U>(U::MAX)
@@ -223,7 +224,7 @@ fn wrong_unit<U: Unit>(text: &str, suffix: &str) -> Wrong {
         .filter(|name| !name.is_empty())
         .collect();
     let label = match (units.is_empty(), suffix.is_empty()) {
-        (true, _) => format!("`{suffix}` does not belong here: {} has no unit", U::WHAT),
+        (true, _) => format!("unexpected `{suffix}`: {} has no unit", U::WHAT),
         (false, true) => format!("{} needs a unit", U::WHAT),
         (false, false) => format!("`{suffix}` is not a unit of {}", U::WHAT),
     };
@@ -239,7 +240,7 @@ fn wrong_unit<U: Unit>(text: &str, suffix: &str) -> Wrong {
     )
 }
 
-/// A decimal number times a scale, when it comes out whole.
+/// Multiplies a decimal number by `scale`. Returns `None` unless the product is an integer.
 fn scaled(number: &str, scale: i64) -> Option<i128> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if whole.is_empty()
@@ -265,7 +266,7 @@ fn scaled(number: &str, scale: i64) -> Option<i128> {
     }
 }
 
-/// Writes a quantity in the shortest exact form with one unit; [`parse`] reads it back.
+/// Formats a quantity as an integer with one suffix. [`parse`] reads it back exactly.
 #[must_use]
 pub fn show<U: Unit>(value: i64) -> String {
     let (suffix, scale) = U::SUFFIXES
@@ -275,8 +276,8 @@ pub fn show<U: Unit>(value: i64) -> String {
     format!("{}{suffix}", value / scale)
 }
 
-/// Writes a quantity for people, in the largest unit of which it is one or more: `265.7ms`. [`parse`]
-/// reads it back.
+/// Formats a quantity as a decimal in the largest unit that does not exceed it, such as `265.7ms`.
+/// [`parse`] reads it back exactly.
 #[must_use]
 pub fn tell<U: Unit>(value: i64) -> String {
     let fits = |(_, scale): &&(&str, i64)| value.abs() >= *scale;
@@ -311,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn people_are_told_the_largest_unit() {
+    fn decimal_format_uses_the_largest_unit() {
         assert_eq!(tell::<Time>(265_700_000), "265.7ms");
         assert_eq!(tell::<Time>(90_000_000_000), "90s");
         assert_eq!(tell::<Offset>(-1_002_000), "-1.002ms");
@@ -320,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_units_are_named() {
+    fn errors_name_the_wrong_unit() {
         assert_eq!(
             parse::<Time>("5%").unwrap_err().label,
             "`%` is not a unit of a time"
@@ -331,7 +332,7 @@ mod tests {
         );
         assert_eq!(
             parse::<Count>("5ms").unwrap_err().label,
-            "`ms` does not belong here: a number has no unit"
+            "unexpected `ms`: a number has no unit"
         );
         assert_eq!(
             parse::<Time>("soon").unwrap_err().title,
@@ -343,13 +344,13 @@ mod tests {
         );
         assert_eq!(
             parse::<Time>("0.1ns").unwrap_err().title,
-            "`0.1ns` cannot be counted in whole steps"
+            "`0.1ns` cannot be represented exactly"
         );
     }
 
     proptest! {
         #[test]
-        fn what_is_shown_is_read_back(
+        fn formatting_round_trips(
             value in -YEAR..=YEAR,
             rate in 0..=1_000_000i64,
             size in 0..=1i64 << 40,
@@ -363,13 +364,13 @@ mod tests {
         }
 
         #[test]
-        fn no_text_panics(text in "\\PC{0,24}") {
+        fn arbitrary_text_never_panics(text in "\\PC{0,24}") {
             let _ = parse::<Time>(&text);
             let _ = parse::<Size>(&text);
         }
 
         #[test]
-        fn no_number_panics(text in "[-+]?[0-9_.]{0,40}(s|ms|min|GiB|)") {
+        fn arbitrary_numbers_never_panic(text in "[-+]?[0-9_.]{0,40}(s|ms|min|GiB|)") {
             let _ = parse::<Time>(&text);
             let _ = parse::<Size>(&text);
         }

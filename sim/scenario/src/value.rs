@@ -1,6 +1,5 @@
-//! Values that a seed may decide: a range (`"a..b"`, drawn once per seed), a list to pick from (`{
-//! pick = [..] }`, whose entries may be ranges), a distribution of times. What is drawn here is
-//! decided by `plan`; this file only reads.
+//! Values that vary by seed: ranges (`"a..b"`), picks (`{ pick = [..] }`, whose options may be
+//! ranges) and distributions of times. This module parses them; `plan` draws from them.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -12,22 +11,22 @@ use crate::choices::Strategy;
 use crate::fault::{Boundary, DamageBudget, DiskWork, Keep, Moment, Outside, Until};
 use crate::units::{Time, Unit, Wrong, parse, show, within};
 
-/// A quantity, a range of it, or some of both to pick from.
+/// A quantity, a range of quantities, or a pick of quantities and ranges.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ranged<U> {
-    /// Both ends included; never empty, and no range is.
+    /// Inclusive ranges. There is at least one, and none is empty.
     options: Vec<(i64, i64)>,
     unit: PhantomData<U>,
 }
 
 impl<U: Unit> Ranged<U> {
-    /// Always this value.
+    /// Creates a fixed value.
     #[must_use]
     pub fn fixed(value: i64) -> Self {
         Self::between(value, value)
     }
 
-    /// Anything from `low` to `high`.
+    /// Creates the inclusive range from `low` to `high`.
     #[must_use]
     pub fn between(low: i64, high: i64) -> Self {
         Self {
@@ -36,13 +35,13 @@ impl<U: Unit> Ranged<U> {
         }
     }
 
-    /// The ranges to pick from.
+    /// Returns the inclusive ranges to pick from.
     #[must_use]
     pub fn options(&self) -> &[(i64, i64)] {
         &self.options
     }
 
-    /// The same ranges with both ends mapped through a monotonic function.
+    /// Maps both ends of each range through a monotonic function.
     pub(super) fn map(&self, map: impl Fn(i64) -> i64) -> Self {
         let ranges = self.options.iter();
         Self {
@@ -51,7 +50,7 @@ impl<U: Unit> Ranged<U> {
         }
     }
 
-    /// The smallest value that can be drawn.
+    /// Returns the smallest value that can be drawn.
     #[must_use]
     pub fn min(&self) -> i64 {
         self.options
@@ -61,7 +60,7 @@ impl<U: Unit> Ranged<U> {
             .expect("a value has at least one option")
     }
 
-    /// The largest value that can be drawn.
+    /// Returns the largest value that can be drawn.
     #[must_use]
     pub fn max(&self) -> i64 {
         self.options
@@ -71,7 +70,7 @@ impl<U: Unit> Ranged<U> {
             .expect("a value has at least one option")
     }
 
-    /// The value that is drawn on average.
+    /// Returns the mean of the drawn values.
     #[must_use]
     pub fn mean(&self) -> i64 {
         let twice = self
@@ -79,13 +78,13 @@ impl<U: Unit> Ranged<U> {
             .iter()
             .map(|(low, high)| i128::from(*low) + i128::from(*high));
         let mean = twice.sum::<i128>() / (2 * self.options.len() as i128);
-        i64::try_from(mean).expect("it lies between values")
+        i64::try_from(mean).expect("the mean of i64 values fits in an i64")
     }
 
-    /// Reads `"a"` or `"a..b"`.
+    /// Parses `"a"` or `"a..b"`.
     ///
     /// # Errors
-    /// No such quantity, or an empty range.
+    /// Fails if an end is not a valid quantity or the range is empty.
     pub fn parse(text: &str) -> Result<Self, Wrong> {
         let (low, high) = match text.split_once("..") {
             Some((low, high)) => (
@@ -102,7 +101,7 @@ impl<U: Unit> Ranged<U> {
             );
             return Err(Wrong::new(
                 format!("the range `{text}` is empty"),
-                "nothing lies between these ends",
+                "the start is above the end",
                 help,
             ));
         }
@@ -110,7 +109,7 @@ impl<U: Unit> Ranged<U> {
     }
 }
 
-/// `{ pick = [..] }`.
+/// The table `{ pick = [..] }`.
 #[derive(serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Picks<T> {
@@ -121,8 +120,8 @@ impl<T> Picks<T> {
     pub(super) fn some<E: Error>(self) -> Result<Vec<T>, E> {
         if self.pick.is_empty() {
             Err(E::custom(Wrong::new(
-                "nothing to pick from",
-                "an empty list",
+                "`pick` has no options",
+                "empty list",
                 "write `{ pick = [..] }` with at least one value",
             )))
         } else {
@@ -169,17 +168,17 @@ impl<'de, U: Unit> Deserialize<'de> for Ranged<U> {
     }
 }
 
-/// A thing with a few names.
+/// A type whose values are written as keywords in a scenario file.
 pub trait Word: Clone + 'static {
-    /// `a shape of a partition`.
+    /// A noun phrase for error messages, such as `a partition shape`.
     const WHAT: &'static str;
-    /// Name and thing.
+    /// Each keyword with its value.
     const WORDS: &'static [(&'static str, Self)];
 
-    /// The thing of this name.
+    /// Returns the value of a keyword.
     ///
     /// # Errors
-    /// No such name.
+    /// Fails with a message that lists the keywords.
     fn named(text: &str) -> Result<Self, Wrong> {
         if let Some((_, word)) = Self::WORDS.iter().find(|(name, _)| *name == text) {
             return Ok(word.clone());
@@ -195,14 +194,14 @@ pub trait Word: Clone + 'static {
     }
 }
 
-/// The name of a thing.
+/// Returns the keyword of a value, or an empty string if it has none.
 #[must_use]
 pub fn name<T: Word + PartialEq>(word: T) -> &'static str {
     let named = T::WORDS.iter().find(|(_, other)| *other == word);
     named.map_or("", |(name, _)| name)
 }
 
-/// The name that was probably meant.
+/// Returns the name that is closest to `text` by edit distance, if any is close enough to suggest.
 #[must_use]
 pub fn nearest<'a>(text: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     names
@@ -213,7 +212,7 @@ pub fn nearest<'a>(text: &str, names: impl Iterator<Item = &'a str>) -> Option<&
 }
 
 impl Word for Keep {
-    const WHAT: &'static str = "what a power loss keeps";
+    const WHAT: &'static str = "a valid `keep`";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("any", Self::Any),
         ("nothing", Self::Nothing),
@@ -222,7 +221,7 @@ impl Word for Keep {
 }
 
 impl Word for Outside {
-    const WHAT: &'static str = "what becomes of the replicas outside the core";
+    const WHAT: &'static str = "a fault for the replicas outside the core";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("gone", Self::Gone),
         ("deaf", Self::Deaf),
@@ -232,13 +231,13 @@ impl Word for Outside {
 }
 
 impl Word for DamageBudget {
-    const WHAT: &'static str = "a budget of damage";
+    const WHAT: &'static str = "a fault budget";
     const WORDS: &'static [(&'static str, Self)] =
         &[("survivable", Self::Survivable), ("none", Self::None)];
 }
 
 impl Word for Strategy {
-    const WHAT: &'static str = "how choices are made";
+    const WHAT: &'static str = "a strategy";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("random", Self::Random),
         ("priorities", Self::Priorities),
@@ -247,7 +246,7 @@ impl Word for Strategy {
 }
 
 impl Word for Boundary {
-    const WHAT: &'static str = "a moment to die at";
+    const WHAT: &'static str = "a crash boundary";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("now", Self::Now),
         ("in-step", Self::InStep),
@@ -256,7 +255,7 @@ impl Word for Boundary {
 }
 
 impl Word for Until {
-    const WHAT: &'static str = "what messages are kept back for";
+    const WHAT: &'static str = "an event that releases messages";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("end", Self::End),
         ("leader-changed", Self::LeaderChanged),
@@ -268,7 +267,7 @@ impl Word for Until {
 }
 
 impl Word for DiskWork {
-    const WHAT: &'static str = "something that a disk is asked for";
+    const WHAT: &'static str = "a disk operation";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("create", Self::Create),
         ("write", Self::Write),
@@ -281,7 +280,7 @@ impl Word for DiskWork {
 }
 
 impl Word for Moment {
-    const WHAT: &'static str = "a moment with a name";
+    const WHAT: &'static str = "a protocol trigger";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("completes-quorum", Self::CompletesQuorum),
         ("first-ack", Self::FirstAck),
@@ -289,11 +288,11 @@ impl Word for Moment {
 }
 
 impl Word for bool {
-    const WHAT: &'static str = "a yes or no";
+    const WHAT: &'static str = "true or false";
     const WORDS: &'static [(&'static str, Self)] = &[("true", true), ("false", false)];
 }
 
-/// A word, or some to pick from.
+/// A keyword, or a pick of keywords.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Choice<T>(pub Vec<T>);
 
@@ -335,7 +334,8 @@ impl<'de, T: Word> Deserialize<'de> for Choice<T> {
     }
 }
 
-/// A range that is a setting itself (shortest and longest), or some to pick from.
+/// A pick of (minimum, maximum) pairs in nanoseconds. The pair itself is the setting: the plan does
+/// not draw a value between its ends.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Bounds(pub Vec<(i64, i64)>);
 
@@ -345,18 +345,18 @@ impl<'de> Deserialize<'de> for Bounds {
     }
 }
 
-/// A distribution of times, each of its parameters drawn once per seed.
+/// A distribution of times. Each parameter is drawn once per seed.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Shape {
-    /// Always the same.
+    /// A constant.
     Constant(Ranged<Time>),
-    /// Uniform, both ends included.
+    /// Uniform over an inclusive range.
     Uniform(Ranged<Time>, Ranged<Time>),
-    /// Exponential, cut at the maximum.
+    /// Exponential, capped at a maximum.
     Exponential {
         /// The mean.
         mean: Ranged<Time>,
-        /// Nothing is longer.
+        /// The cap.
         max: Ranged<Time>,
     },
 }
@@ -426,23 +426,23 @@ impl ShapeTable {
                 },
             ) if mean.max() <= max.min() => Ok(Shape::Exponential { mean, max }),
             (Some("constant"), _) => wrong(
-                "a constant has a `value` and nothing else",
-                "not a distribution",
+                "a constant distribution takes only `value`",
+                "a key is missing or not allowed",
             ),
             (Some("uniform"), _) => wrong(
-                "a uniform distribution goes from `min` up to `max`",
-                "one is missing, too much, or `min` is the larger",
+                "a uniform distribution takes `min` and `max`, with `min` at most `max`",
+                "a key is missing or not allowed, or `min` can exceed `max`",
             ),
             (Some("exponential"), _) => wrong(
-                "an exponential distribution has a `mean` and a `max` above it",
-                "one is missing, too much, or `max` is the smaller",
+                "an exponential distribution takes `mean` and `max`, with `mean` at most `max`",
+                "a key is missing or not allowed, or `mean` can exceed `max`",
             ),
             (Some(_), _) => wrong(
-                "unknown shape of a distribution",
+                "unknown distribution shape",
                 "shapes: constant, uniform, exponential",
             ),
             (None, table) if table.pick.as_ref().is_some_and(Vec::is_empty) => {
-                wrong("nothing to pick from", "an empty list")
+                wrong("`pick` has no options", "empty list")
             }
             (None, _) => wrong("a distribution needs a `shape`", "no `shape` here"),
         }
@@ -479,12 +479,12 @@ impl<'de> Deserialize<'de> for Shape {
     }
 }
 
-/// One value for all replicas' draws, or one for each replica in order.
+/// A quantity that has a separate value for each replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum PerReplica<U> {
-    /// Drawn for each replica from this.
+    /// Each replica draws its own value from one range or pick.
     Each(Ranged<U>),
-    /// These, in order.
+    /// One entry per replica, in replica order.
     List(Vec<Ranged<U>>),
 }
 
@@ -498,7 +498,7 @@ impl<'de, U: Unit> Deserialize<'de> for PerReplica<U> {
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 write!(
                     f,
-                    "{} such as {}, or a list with one for each replica",
+                    "{} such as {}, or a list with one value per replica",
                     U::WHAT,
                     U::EXAMPLE
                 )

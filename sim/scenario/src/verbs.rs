@@ -19,53 +19,52 @@ use crate::value::Ranged;
 
 macro_rules! fault_verbs {
     ($($(#[$doc:meta])* $field:ident $name:literal => $variant:ident($form:ty),)*) => {
-        /// A fault as it stands in a file.
+        /// A fault with its raw table.
         #[derive(Clone, PartialEq, Eq, Debug)]
         pub enum FaultForm { $($(#[$doc])* $variant($form),)* }
 
-        /// A `[[step]]` as it stands in a file: every verb is an option, and exactly one must be
-        /// there.
+        /// A raw `[[step]]`. Every action is optional here; validation requires exactly one.
         #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
         #[serde(deny_unknown_fields, rename_all = "kebab-case")]
         pub struct StepForm {
-            /// Not before this time.
+            /// The earliest start time.
             pub at: Option<Spanned<Ranged<Time>>>,
-            /// So long after the step before.
+            /// The delay after the previous step completes.
             pub after: Option<Spanned<Ranged<Time>>>,
-            /// How long the fault lasts.
+            /// The duration of the step's fault.
             pub hold: Option<Spanned<Ranged<Time>>>,
-            /// The step's own among all steps.
+            /// The step's unique number.
             pub number: Option<Spanned<u16>>,
-            /// The line in the scenario that a reproducer was drawn from.
+            /// In a reproducer, the step's line in the original scenario.
             pub line: Option<u32>,
-            /// Wait for something.
+            /// Waits for a condition.
             pub expect: Option<Spanned<ExpectForm>>,
-            /// Have a client do something.
+            /// Invokes a client operation.
             pub invoke: Option<Spanned<InvokeForm>>,
-            /// End faults.
+            /// Ends faults.
             pub heal: Option<Spanned<HealWhat>>,
-            /// Start processes.
+            /// Starts replicas that are down or halted.
             pub restart: Option<Spanned<Short<TargetForm>>>,
-            /// End pauses.
+            /// Resumes paused replicas.
             pub resume: Option<Spanned<Short<TargetForm>>>,
-            /// Do nothing.
+            /// Waits for a fixed time.
             pub sleep: Option<Spanned<Ranged<Time>>>,
             $($(#[$doc])* pub $field: Option<Spanned<$form>>,)*
         }
 
-        /// A `[[nemesis.fault]]` as it stands in a file.
+        /// A raw `[[nemesis.fault]]`. Validation requires exactly one fault.
         #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
         #[serde(deny_unknown_fields, rename_all = "kebab-case")]
         pub struct NemesisFaultForm {
-            /// How often, against the others.
+            /// The fault's weight relative to the other entries.
             pub weight: Option<Spanned<u32>>,
-            /// How long the fault lasts.
+            /// The fault's duration.
             pub hold: Option<Spanned<Ranged<Time>>>,
             $($(#[$doc])* pub $field: Option<Spanned<$form>>,)*
         }
 
         impl FaultForm {
-            /// The key that selects this fault in a file, such as `power-loss`.
+            /// Returns the key that selects this fault in a file, such as `power-loss`.
             #[must_use]
             pub const fn verb(&self) -> &'static str {
                 match self { $(Self::$variant(_) => $name,)* }
@@ -73,7 +72,7 @@ macro_rules! fault_verbs {
         }
 
         impl StepForm {
-            /// Takes the fault verbs out, each with its place.
+            /// Removes the faults and returns each with its key and span.
             pub fn take_faults(&mut self) -> Vec<(&'static str, Range<usize>, FaultForm)> {
                 let mut found = Vec::new();
                 $(if let Some(form) = self.$field.take() {
@@ -84,7 +83,7 @@ macro_rules! fault_verbs {
         }
 
         impl NemesisFaultForm {
-            /// Takes the fault verbs out, each with its place.
+            /// Removes the faults and returns each with its key and span.
             pub fn take_faults(&mut self) -> Vec<(&'static str, Range<usize>, FaultForm)> {
                 let mut step = StepForm { $($field: self.$field.take(),)* ..StepForm::default() };
                 step.take_faults()
@@ -151,7 +150,7 @@ fault_verbs! {
 }
 
 impl FaultForm {
-    /// Whether it is over at once, so that a hold means nothing.
+    /// Returns whether the fault is instantaneous, so that `hold` has no effect.
     #[must_use]
     pub const fn is_instant(&self) -> bool {
         matches!(
@@ -165,8 +164,8 @@ impl FaultForm {
         )
     }
 
-    /// Whether what a replica made durable may be lost, so that the redundancy budget says whom it
-    /// may strike.
+    /// Returns whether the fault can destroy durable data, so that the fault budget limits its
+    /// targets.
     #[must_use]
     pub const fn damages(&self) -> bool {
         matches!(
@@ -175,7 +174,7 @@ impl FaultForm {
         )
     }
 
-    /// Which messages it is aimed at, if it is.
+    /// Returns the message selection of a message fault.
     #[must_use]
     pub const fn aim(&self) -> Option<AimForm<'_>> {
         match self {
@@ -187,7 +186,7 @@ impl FaultForm {
         }
     }
 
-    /// The kinds of messages that it is aimed at, if it is, for a change of them.
+    /// Returns the message kinds of a message fault, mutably.
     #[must_use]
     pub const fn kinds_mut(&mut self) -> Option<&mut Kinds> {
         match self {
@@ -200,8 +199,8 @@ impl FaultForm {
         }
     }
 
-    /// Calls `visit` for every selection of replicas, pick by pick; a selection of a link's ends is
-    /// one too.
+    /// Calls `visit` for every selection of replicas in the fault, including each option of a pick
+    /// and the senders and receivers of a network fault.
     pub fn each_select(&self, visit: &mut dyn FnMut(&Select)) {
         match self {
             Self::Partition(form) => {
@@ -243,14 +242,14 @@ impl FaultForm {
     }
 }
 
-/// What a `heal` step ends.
+/// The faults that a `heal` step ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HealWhat {
-    /// Every fault.
+    /// Every fault. Crashed replicas restart and paused replicas resume.
     All,
-    /// Partitions and link faults.
+    /// Partitions, link faults and message faults.
     Network,
-    /// Disk faults.
+    /// Disk faults. Corruption that has already happened remains.
     Disk,
 }

@@ -1,4 +1,4 @@
-//! What a workload can be.
+//! Limits and validation of the `[workload]` section.
 
 use toml::Spanned;
 
@@ -7,18 +7,18 @@ use crate::problem::Problem;
 use crate::units::Count;
 use crate::value::Ranged;
 
-/// The most operations of a run.
+/// The maximum number of operations in a run.
 pub const OPERATIONS_MAX: i64 = 10_000_000;
-/// The most bytes of a value: a quarter of the largest batch.
+/// The maximum size of a value in bytes: a quarter of the largest batch.
 pub const VALUE_MAX: i64 = 4 << 10;
 
-/// How many clients it has.
+/// Returns the possible numbers of clients.
 pub fn clients(workload: &WorkloadForm) -> Ranged<Count> {
     let clients = workload.clients.as_ref();
     clients.map_or(Ranged::fixed(4), |clients| clients.get_ref().clone())
 }
 
-/// Says what is wrong with the workload, if there is one.
+/// Appends the errors of the `[workload]` section, if the file has one.
 pub fn check(file: &FileForm, problems: &mut Vec<Problem>) {
     let Some(workload) = file.workload.as_ref().map(Spanned::get_ref) else {
         return;
@@ -29,11 +29,11 @@ pub fn check(file: &FileForm, problems: &mut Vec<Problem>) {
             .get_ref()
             .0
             .iter()
-            .find(|one| i64::from(one.0) >= least)
+            .find(|client| i64::from(client.0) >= least)
     {
         problems.push(Problem::at(
             idle.span(),
-            format!("there is no client `{client}` to be idle"),
+            format!("there is no client `{client}`"),
             "unknown client",
             format!("the workload has c1 to c{least}"),
         ));
@@ -52,7 +52,7 @@ pub fn check(file: &FileForm, problems: &mut Vec<Problem>) {
         {
             problems.push(Problem::at(
                 mix.span(),
-                "a mix of nothing",
+                "`mix` has no operations",
                 "every weight is 0",
                 "write mix = { get = 4, put = 3, append = 2, cas = 1 }",
             ));
@@ -61,9 +61,10 @@ pub fn check(file: &FileForm, problems: &mut Vec<Problem>) {
     if let (Some(rate), Some(_)) = (&workload.rate, &workload.think) {
         problems.push(Problem::at(
             rate.span(),
-            "both `rate` and `think`",
-            "one of them",
-            "`rate` is of all clients together and makes an open loop; `think` is of each",
+            "a workload cannot have both `rate` and `think`",
+            "conflicts with `think`",
+            "use `rate` for the total request rate of an open loop, or `think` for each client's \
+             pause between requests",
         ));
     }
 }

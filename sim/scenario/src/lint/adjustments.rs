@@ -89,8 +89,8 @@ fn wait_for_catch_up(file: &mut FileForm, warnings: &mut Vec<Problem>) {
                 place,
                 "`for` is replaced by `within`",
                 "a replica lags briefly after every commit",
-                "write `within`: by then the replicas have applied what was committed when the \
-                 step began",
+                "write `within`: by then the replicas must have applied every slot that was \
+                 committed when the step began",
             ));
         }
     }

@@ -15,14 +15,14 @@ use crate::value::{Choice, Ranged, name};
 use crate::verbs::FaultForm;
 use crate::workload;
 
-/// A fault of a step or of the nemesis, with its place in the source.
+/// A fault of a step or of the nemesis, with its span in the source.
 pub(super) struct WrittenFault<'a> {
     pub fault: FaultForm,
     place: Range<usize>,
     hold: &'a Maybe<Ranged<Time>>,
 }
 
-/// All faults of a file.
+/// Returns all faults of a file.
 pub(super) fn written(file: &FileForm) -> Vec<WrittenFault<'_>> {
     let steps = file.step.iter().map(Spanned::get_ref);
     let steps = steps.map(|step| (step.clone().take_faults(), &step.hold));
@@ -80,7 +80,7 @@ impl FaultLint<'_> {
     fn targets(&mut self, fault: &FaultForm) {
         if link_ends(fault).is_some_and(|(from, to)| is_same_replica(from, to)) {
             self.warn(
-                "a link from a replica to itself",
+                "the fault targets a link from a replica to itself",
                 "replicas send nothing to themselves: change `from` or `to`, or remove one",
             );
         }
@@ -94,8 +94,8 @@ impl FaultLint<'_> {
         }
         if selects.contains(&Select::LastHolder) && fault.damages() && self.has_damage_budget {
             self.warn(
-                "the budget spares the last holder",
-                "the redundancy budget never damages the last copy of a committed value: write \
+                "the fault budget protects `last-holder`",
+                "the last copy of a committed value is never corrupted within the budget: write \
                  budget = \"none\" in [nemesis]",
             );
         }
@@ -147,7 +147,7 @@ impl FaultLint<'_> {
             FaultForm::Kill(_) | FaultForm::PowerLoss(_) | FaultForm::DiskLoss(_)
         );
         if !restarts && !fault.is_instant() && hold.get_ref().max() == 0 {
-            let title = "a fault that ends when it begins";
+            let title = "the fault's `hold` is zero";
             self.warn_at(hold.span(), title, "write hold = \"500ms\"");
         }
     }
@@ -155,7 +155,7 @@ impl FaultLint<'_> {
     fn nonzero<U: Unit>(&mut self, value: &Ranged<U>, key: &str, example: &str) {
         if value.min() == 0 && value.max() == 0 {
             self.warn(
-                format!("a fault whose `{key}` is zero"),
+                format!("the fault's `{key}` is zero"),
                 format!("write {key} = \"{example}\""),
             );
         }
@@ -177,7 +177,7 @@ impl FaultLint<'_> {
         let names_file = when.between.is_some() || operations.any(|it| *it != DiskWork::SyncDir);
         if when.file.is_some() && !names_file {
             self.warn(
-                "a `file` in a trigger that is not about a file",
+                "`file` is set, but the trigger does not involve a file",
                 "remove `file`, or write when = { disk = \"write\", file = \"log\" }",
             );
         }
@@ -194,7 +194,7 @@ impl FaultLint<'_> {
             let (shape, least) = (name(*cut), cut.least());
             self.warn_at(
                 self.source.find(self.place.clone(), shape),
-                format!("`{shape}` cuts nothing in a cluster of {size}"),
+                format!("`{shape}` cuts no link in a cluster of {size}"),
                 format!(
                     "it needs {least} replicas or more: remove it, or write `replicas = {least}` \
                      in [cluster]"
@@ -214,7 +214,7 @@ impl FaultLint<'_> {
         let members: Vec<&Member> = form.groups.iter().flatten().flatten().collect();
         if !members.is_empty() && members.iter().all(|it| matches!(it, Member::Client(_))) {
             self.warn(
-                "a partition among clients",
+                "the partition separates only clients",
                 "clients send nothing to each other: add replicas to a side",
             );
         }
@@ -225,12 +225,12 @@ impl FaultLint<'_> {
         };
         if !shapes(form).iter().any(parts_clients) {
             self.warn(
-                "`clients` in a partition that does not assign clients",
+                "`clients` is ignored by this kind of partition",
                 "use `isolate-leader` or `leader-in-minority`, or name the clients in `groups`",
             );
         } else if matches!(clients, Parted::Share(_)) && self.fewest_clients == 0 {
             self.warn(
-                "a share of the workload's clients, but there may be none",
+                "`clients` is a share of the workload's clients, but the workload may have none",
                 "add a [workload] with `clients`, or name the clients of the steps in `groups`",
             );
         }
@@ -241,7 +241,7 @@ fn shapes(form: &PartitionForm) -> &[Cut] {
     form.shape.as_ref().map_or(&[], |shape| &shape.0)
 }
 
-/// The senders and receivers of a link or message fault.
+/// Returns the senders and receivers of a link or message fault.
 const fn link_ends(fault: &FaultForm) -> Option<(&Select, &Select)> {
     match fault {
         FaultForm::Clog(form) => Some((&form.from, &form.to)),

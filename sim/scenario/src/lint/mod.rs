@@ -1,4 +1,4 @@
-//! Warnings about a scenario that loads but does not do what it says.
+//! Warnings about a scenario that loads but does not behave as written.
 //!
 //! A file that a released version accepted must keep loading, so a new rule about an existing key
 //! belongs here and not among the errors of [`check`](super::check).
@@ -64,7 +64,7 @@ fn scrub_milestone_without_scrub(file: &FileForm) -> Option<Problem> {
     (is_off && is_required).then(|| {
         Problem::at(
             milestones.span(),
-            "the milestone `damage-found` with scrub = 0",
+            "the milestone `damage-found` requires scrubbing",
             "never reached",
             "set `engine.scrub` above 0, or remove the milestone",
         )
@@ -74,12 +74,12 @@ fn scrub_milestone_without_scrub(file: &FileForm) -> Option<Problem> {
 fn too_many_sticky_clients(file: &FileForm) -> Option<Problem> {
     let workload = file.workload.as_ref().map(Spanned::get_ref)?;
     let sticky = workload.sticky.as_ref()?;
-    let (asked, clients) = (sticky.get_ref().min(), workload::clients(workload).max());
-    (asked > clients).then(|| {
+    let (fewest, clients) = (sticky.get_ref().min(), workload::clients(workload).max());
+    (fewest > clients).then(|| {
         Problem::at(
             sticky.span(),
-            format!("{asked} sticky clients in a workload of {clients}"),
-            "more than there are",
+            format!("`sticky` is {fewest}, but the workload has {clients} clients"),
+            "too many",
             format!("write at most {clients}"),
         )
     })
@@ -93,7 +93,7 @@ fn nemesis_without_faults(file: &FileForm) -> Option<Problem> {
     weights.all(|weight| weight == 0).then(|| {
         Problem::at(
             nemesis.span(),
-            "a nemesis without faults",
+            "the nemesis has no faults",
             "no effect",
             "add a [[nemesis.fault]] with a weight above 0",
         )

@@ -20,7 +20,7 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
         if let Some(resume) = step.resume.as_ref().filter(|_| !pauses) {
             warnings.push(Problem::at(
                 source.key_of(resume.span(), "resume"),
-                "a `resume` where nothing pauses",
+                "`resume` is used, but no fault pauses a replica",
                 "no effect",
                 "add a `pause` step before it, or remove it: `restart` starts a stopped replica",
             ));
@@ -28,7 +28,7 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
         if let Some(restart) = step.restart.as_ref().filter(|_| !stops) {
             warnings.push(Problem::at(
                 source.key_of(restart.span(), "restart"),
-                "a `restart` where nothing is ever down",
+                "`restart` is used, but no fault stops a replica",
                 "no effect",
                 "add a `kill` step before it, or remove it: `resume` ends a pause",
             ));
@@ -47,7 +47,7 @@ fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
             let [own, earlier] = [at.max(), latest].map(show::<Time>);
             warnings.push(Problem::at(
                 step.span(),
-                format!("a step at {own} behind one at {earlier}"),
+                format!("a step at {own} follows a step at {earlier}"),
                 "runs late",
                 "steps run one after the other: list them in the order of their times",
             ));
@@ -55,7 +55,7 @@ fn times(file: &FileForm, warnings: &mut Vec<Problem>) {
         if let Some(heal) = heal.filter(|heal| at.max() >= *heal) {
             warnings.push(Problem::at(
                 step.span(),
-                "a step after the heal",
+                "the step starts after the heal time",
                 "delays the heal",
                 format!(
                     "the heal at {} waits for the script, then ends every fault at once: run the \
@@ -72,9 +72,12 @@ fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
     let hold = step.hold.as_ref()?;
     let (title, help) = match step.clone().take_faults().first() {
         Some((_, _, fault)) if !fault.is_instant() => return None,
-        Some((verb, ..)) => (format!("`{verb}` does not last"), "remove `hold`"),
+        Some((verb, ..)) => (
+            format!("`{verb}` is instantaneous, so `hold` is ignored"),
+            "remove `hold`",
+        ),
         None => (
-            "a `hold` without a fault".to_owned(),
+            "`hold` is set on a step without a fault".to_owned(),
             "only a fault has a duration: remove `hold`",
         ),
     };
@@ -82,7 +85,7 @@ fn ignored_hold(step: &StepForm, source: &Source) -> Option<Problem> {
     Some(Problem::at(place, title, "no effect", help))
 }
 
-/// Whether the fault can kill a process or make it halt.
+/// Returns whether the fault can kill a process or make it halt.
 const fn can_stop_a_process(fault: &FaultForm) -> bool {
     fault.damages()
         || matches!(

@@ -1,4 +1,4 @@
-//! Whole files: what is read from them, and what is said about what is wrong in them.
+//! Tests of loading whole files: the resulting scenarios, errors and warnings.
 
 mod cuts;
 mod extending;
@@ -25,11 +25,11 @@ fn errors(body: &str) -> String {
 fn errors_of(text: &str, sets: &[&str]) -> String {
     let sets: Vec<String> = sets.iter().map(|set| (*set).to_owned()).collect();
     parse("x", text, &sets, &names())
-        .expect_err("this scenario is wrong")
+        .expect_err("the scenario is invalid")
         .to_string()
 }
 
-fn good(body: &str) -> Scenario {
+fn load_valid(body: &str) -> Scenario {
     assert_eq!(warnings(body), "");
     parse("x", &format!("{HEAD}{body}"), &[], &names()).unwrap_or_else(|error| panic!("{error}"))
 }
@@ -41,40 +41,40 @@ fn warnings(body: &str) -> String {
     warnings.map(|warning| warning.render(false)).collect()
 }
 
-/// Loading reports every part: as a warning if the first part starts with `warning: `, and as an
-/// error otherwise.
-fn reports(body: &str, parts: &[&str]) {
+/// Asserts that loading reports every part: in a warning if the first part starts with
+/// `warning: `, and otherwise in an error.
+fn assert_reports(body: &str, parts: &[&str]) {
     if parts[0].starts_with("warning: ") {
-        says(&warnings(body), parts);
+        assert_contains(&warnings(body), parts);
     } else {
-        says(&errors(body), parts);
+        assert_contains(&errors(body), parts);
     }
 }
 
-/// Every part of the message is there.
-fn says(message: &str, parts: &[&str]) {
+/// Asserts that `message` contains every part.
+fn assert_contains(message: &str, parts: &[&str]) {
     for part in parts {
         assert!(message.contains(part), "`{part}` is missing in:\n{message}");
     }
 }
 
 #[test]
-fn an_unknown_verb_is_underlined_and_the_right_one_suggested() {
-    let message = errors("\n[[step]]\n# away with it\ncrsh = { replicas = \"r1\" }\n");
-    let picture = "error: unknown key `crsh`
+fn unknown_action_is_underlined_with_a_suggestion() {
+    let message = errors("\n[[step]]\n# a comment\ncrsh = { replicas = \"r1\" }\n");
+    let expected = "error: unknown key `crsh`
  --> scenarios/x.toml:7:1
   |
 7 | crsh = { replicas = \"r1\" }
-  | ^^^^ not a verb of a step
+  | ^^^^ not a key of `[[step]]`
   |
-  = help: did you mean `kill`? verbs: bit-rot, campaign, clock-drift, clock-jump, clog, corrupt, delay, \
+  = help: did you mean `kill`? actions: bit-rot, campaign, clock-drift, clock-jump, clog, corrupt, delay, \
                    disk-full, disk-loss, disk-stall, duplicate, expect, heal, hold-back, invoke, kill,";
-    assert!(message.starts_with(picture), "{message}");
+    assert!(message.starts_with(expected), "{message}");
 }
 
 #[test]
-fn unknown_keys_at_any_depth() {
-    says(
+fn unknown_keys_are_reported_at_any_depth() {
+    assert_contains(
         &errors("[cluster]\nreplica = 3\n"),
         &[
             "unknown key `replica`",
@@ -84,7 +84,7 @@ fn unknown_keys_at_any_depth() {
             "heartbeat",
         ],
     );
-    says(
+    assert_contains(
         &errors("[clustr]\nreplicas = 3\n"),
         &[
             "unknown key `clustr`",
@@ -92,79 +92,79 @@ fn unknown_keys_at_any_depth() {
             "did you mean `cluster`?",
         ],
     );
-    says(
+    assert_contains(
         &errors("[network]\nlatency = { shape = \"exponential\", men = \"1ms\", max = \"2ms\" }\n"),
         &["unknown key `men`", "did you mean `mean`?"],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\npower-loss = { replicas = 1, kep = \"any\" }\n"),
         &["unknown key `kep`", "x.toml:5:30", "did you mean `keep`?"],
     );
-    says(
+    assert_contains(
         &errors("[nemesis]\nevery = \"1s\"\n[[nemesis.fault]]\nwieght = 1\nkill = 1\n"),
         &[
             "unknown key `wieght`",
             "did you mean `weight`?",
-            "not a fault",
+            "not a key of `[[nemesis.fault]]`",
         ],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\npower_loss = \"all\"\n"),
         &["did you mean `power-loss`?"],
     );
-    says(
+    assert_contains(
         &errors("[engine]\nwindow = { pck = [1] }\n"),
         &["unknown key `pck`", "did you mean `pick`?"],
     );
 }
 
 #[test]
-fn several_wrong_keys_are_told_at_once() {
+fn several_unknown_keys_are_reported_together() {
     let message = errors("[cluster]\nreplica = 3\n[disk]\nsnc = \"1ms\"\n");
-    says(&message, &["`replica`", "`snc`", "did you mean `sync`?"]);
+    assert_contains(&message, &["`replica`", "`snc`", "did you mean `sync`?"]);
 }
 
 #[test]
-fn a_title_a_why_and_a_format_are_needed() {
-    says(
+fn format_title_and_why_are_required() {
+    assert_contains(
         &errors_of("format = 1\nwhy = \"w\"\n", &[]),
         &[
             "the key `title` is missing",
             "scenarios/x.toml",
-            "what happens, in a few words",
+            "A one-line summary",
         ],
     );
-    says(
+    assert_contains(
         &errors_of("format = 1\ntitle = \"t\"\n", &[]),
         &["the key `why` is missing"],
     );
-    says(
+    assert_contains(
         &errors_of("title = \"t\"\nwhy = \"w\"\n", &[]),
         &["the key `format` is missing"],
     );
-    says(
+    assert_contains(
         &errors_of("format = 2\ntitle = \"t\"\nwhy = \"w\"\n", &[]),
         &["2 is out of bounds", "1:10", "this build reads format = 1"],
     );
-    says(
+    assert_contains(
         &errors_of("format = 1\ntitle = \"\"\nwhy = \" \"\n", &[]),
-        &["an empty `title`", "an empty `why`"],
+        &["`title` is empty", "`why` is empty"],
     );
-    says(&errors_of("", &[]), &["the key `title` is missing"]);
+    assert_contains(&errors_of("", &[]), &["the key `title` is missing"]);
 }
 
 #[test]
-fn broken_toml_has_a_place() {
-    says(&errors("[cluster\nreplicas = 3\n"), &["x.toml:4:"]);
-    says(
+fn toml_syntax_error_has_a_span() {
+    assert_contains(&errors("[cluster\nreplicas = 3\n"), &["x.toml:4:"]);
+    assert_contains(
         &errors("[cluster]\nreplicas = 3\nreplicas = 5\n"),
-        &["a key that is there twice", "x.toml:6:1", "take one"],
+        &["duplicate key", "x.toml:6:1", "remove one"],
     );
 }
 
 #[test]
 fn wrong_units_and_types_are_underlined() {
-    says(
+    assert_contains(
         &errors("[network]\nloss = \"5ms\"\n"),
         &[
             "wrong unit in `5ms`",
@@ -173,157 +173,167 @@ fn wrong_units_and_types_are_underlined() {
             "units: %, ppm",
         ],
     );
-    says(
+    assert_contains(
         &errors("[network]\nlatency = \"5\"\n"),
         &["a time needs a unit", "\"150ms\""],
     );
-    says(
+    assert_contains(
         &errors("[network]\nlatency = 5\n"),
         &["a time needs a unit"],
     );
-    says(
+    assert_contains(
         &errors("[network]\nloss = 0.05\n"),
         &[
-            "the fraction `0.05` does not belong here",
+            "the fraction `0.05` is not valid here",
             "x.toml:5:8",
             "a probability such as \"5%\"",
         ],
     );
-    says(
+    assert_contains(
         &errors("[cluster]\nreplicas = \"3ms\"\n"),
-        &["`ms` does not belong here"],
+        &["unexpected `ms`"],
     );
-    says(
+    assert_contains(
         &errors("[engine]\nsegment = \"4KB\"\n"),
         &["`KB` is not a unit of a size", "KiB"],
     );
-    says(
+    assert_contains(
         &errors("cluster = 3\n"),
-        &["`cluster` is a section", "x.toml:4:11", "write [cluster]"],
+        &[
+            "`cluster` must be a section",
+            "x.toml:4:11",
+            "write [cluster]",
+        ],
     );
-    says(
+    assert_contains(
         &errors("step = \"kill\"\n"),
-        &["`step` is a list of tables", "write [[step]]"],
+        &["`step` must be a list of tables", "write [[step]]"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\nthink = { shape = \"normal\", mean = \"1ms\" }\n"),
         &[
-            "`normal` is no value of `shape`",
+            "`normal` is not a valid value for `shape`",
             "\"constant\", \"uniform\", \"exponential\"",
         ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\nthink = { shape = \"exponential\", mean = \"1ms\" }\n"),
-        &["a `mean` and a `max`"],
+        &["takes `mean` and `max`"],
     );
 }
 
 #[test]
-fn empty_ranges_and_picks() {
-    says(
+fn empty_ranges_and_picks_are_errors() {
+    assert_contains(
         &errors("[engine]\nwindow = \"8..4\"\n"),
         &["the range `8..4` is empty", "\"4..8\"", "x.toml:5:10"],
     );
-    says(
+    assert_contains(
         &errors("[engine]\nwindow = { pick = [] }\n"),
-        &["nothing to pick from"],
+        &["`pick` has no options"],
     );
-    says(
+    assert_contains(
         &errors("[network]\nlatency = { pick = [] }\n"),
-        &["nothing to pick from"],
+        &["`pick` has no options"],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\npartition = { shape = { pick = [] } }\n"),
-        &["nothing to pick from"],
+        &["`pick` has no options"],
     );
-    says(
+    assert_contains(
         &errors("[cluster]\nelection-timeout = \"300ms..150ms\"\n"),
         &["is empty"],
     );
 }
 
 #[test]
-fn impossible_clusters() {
-    says(
+fn invalid_cluster_size_or_core_is_an_error() {
+    assert_contains(
         &errors("[workload]\n[cluster]\nreplicas = 0\n"),
         &["0 is out of bounds", "1 to 9 replicas"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[cluster]\nreplicas = \"3..11\"\n"),
         &["3 to 11 is out of bounds", "x.toml:6:12"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[heal]\ncore = 4\n"),
-        &["a core of 4 in a cluster of 3", "larger than the cluster"],
+        &["a core of 4 is larger than a cluster of 3", "too large"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[heal]\ncore = [\"r1\", \"r2\", \"r4\"]\n"),
         &["there is no replica `r4`", "x.toml:6:21"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[cluster]\nreplicas = 5\n[heal]\ncore = 2\n"),
-        &["a core of 2 in a cluster of 5", "not a majority"],
+        &[
+            "a core of 2 is not a majority of a cluster of 5",
+            "too small",
+        ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[heal]\ncore = \"most\"\n"),
-        &["`most` is not a core", "majority"],
+        &["`most` is not a valid `core`", "majority"],
     );
 }
 
 #[test]
-fn heartbeats_fit_the_election_timeout() {
+fn heartbeat_must_fit_the_election_timeout() {
     let message = errors(
         "[workload]\n[cluster]\nelection-timeout = \"100ms..200ms\"\nheartbeat = \"60ms\"\n",
     );
-    says(
+    assert_contains(
         &message,
         &[
-            "a heartbeat of 60ms against an election timeout of 100ms",
+            "a heartbeat of 60ms is too long for an election timeout of 100ms",
             "x.toml:7:13",
             "at most \"50ms\"",
         ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[cluster]\nheartbeat = \"20ms..80ms\"\n"),
-        &["a heartbeat of 80ms against an election timeout of 150ms"],
+        &["a heartbeat of 80ms is too long for an election timeout of 150ms"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[cluster]\nelection-timeout = \"1ms..2ms\"\n"),
         &["1ms to 2ms is out of bounds", "at least 4ms"],
     );
 }
 
 #[test]
-fn unknown_replicas_and_clients() {
-    says(
+fn unknown_replicas_and_clients_are_errors() {
+    assert_contains(
         &errors("[workload]\n[[step]]\nkill = \"r4\"\n"),
         &["there is no replica `r4`", "x.toml:6:8", "r1 to r3"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nkill = { replicas = [\"r1\", \"r5\"] }\n"),
         &["there is no replica `r5`", "x.toml:6:28"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nkill = \"leadr\"\n"),
-        &["`leadr` selects no replicas", "did you mean `leader`?"],
+        &[
+            "`leadr` is not a selection of replicas",
+            "did you mean `leader`?",
+        ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nkill = 4\n"),
-        &["a number of replicas that the cluster does not have"],
+        &["the number of replicas is out of range"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nrestart = 1\n"),
-        &["`restart` needs to know whom"],
+        &["`restart` needs specific replicas"],
     );
     let message = errors(
         "[workload]\nclients = 2\n[[step]]\npartition = { groups = [[\"leader\", \"c1\"], \
          [\"others\", \"c7\"]] }\n",
     );
-    says(
+    assert_contains(
         &message,
         &["there is no client `c7`", "x.toml:7:54", "c1 to c2"],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\ninvoke = { client = \"joe\", op = \"get\", key = \"x\" }\n"),
         &[
             "`joe` is not the name of a client",
@@ -331,78 +341,78 @@ fn unknown_replicas_and_clients() {
             "c1 to c64",
         ],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\npartition = { groups = [[\"leader\"], [\"leader\"]] }\n"),
-        &["on two sides"],
+        &["appears twice in a partition"],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\npartition = { groups = [[\"leader\"]] }\n"),
-        &["two sides or more"],
+        &["at least two non-empty sides"],
     );
 }
 
 #[test]
-fn a_step_has_exactly_one_verb() {
+fn step_needs_exactly_one_action() {
     let message = errors("[workload]\n[[step]]\nkill = \"r1\"\npause = \"r2\"\n");
-    says(
+    assert_contains(
         &message,
         &[
-            "several verbs in a step: `kill`, `pause`",
+            "a step has several actions: `kill`, `pause`",
             "x.toml:7:1",
-            "a second verb",
+            "second action",
         ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nafter = \"1s\"\n"),
-        &["a step without a verb", "x.toml:5:", "verbs: bit-rot"],
+        &["a step has no action", "x.toml:5:", "add one of: bit-rot"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[nemesis]\nevery = \"1s\"\n[[nemesis.fault]]\nkill = 1\npause = 1\n"),
-        &["several verbs in a fault"],
+        &["a fault has several actions"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nat = \"1s\"\nafter = \"1s\"\nkill = \"r1\"\n"),
         &["both `at` and `after`"],
     );
-    says(
+    assert_contains(
         &warnings("[workload]\n[[step]]\nhold = \"1s\"\nsleep = \"1s\"\n"),
-        &["a `hold` without a fault"],
+        &["`hold` is set on a step without a fault"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nexpect = { within = \"1s\" }\n"),
-        &["exactly one thing"],
+        &["exactly one condition"],
     );
-    says(
+    assert_contains(
         &errors(
             "[workload]\n[[step]]\nexpect = { leader = \"any\", within = \"1s\", for = \"1s\" }\n",
         ),
         &["both `within` and `for`"],
     );
-    says(
+    assert_contains(
         &warnings("[workload]\n[[step]]\nexpect = { caught-up = \"all\", for = \"1s\" }\n"),
         &["`for` is replaced by `within`", "write `within`"],
     );
 }
 
 #[test]
-fn operations_have_their_values() {
-    says(
+fn invoke_needs_the_arguments_of_its_operation() {
+    assert_contains(
         &errors("[[step]]\ninvoke = { client = \"c1\", op = \"put\", key = \"x\" }\n"),
-        &["`put` with the wrong values"],
+        &["wrong arguments for `put`"],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\ninvoke = { client = \"c1\", op = \"gt\", key = \"x\" }\n"),
         &[
-            "`gt` is no value of `op`",
+            "`gt` is not a valid value for `op`",
             "did you mean `get`?",
             "x.toml:5:32",
         ],
     );
-    says(
+    assert_contains(
         &errors("[[step]]\ninvoke = { client = \"c1\", op = \"get\" }\n"),
         &["the key `key` is missing"],
     );
-    says(
+    assert_contains(
         &errors(
             "[[step]]\ninvoke = { client = \"c1\", op = \"get\", key = \"x\", expect = \"fine\" \
              }\n",
@@ -412,89 +422,89 @@ fn operations_have_their_values() {
 }
 
 #[test]
-fn phases_follow_each_other() {
-    says(
+fn heal_end_and_nemesis_times_must_be_consistent() {
+    assert_contains(
         &errors("[workload]\n[heal]\nat = \"10s\"\n[end]\ntime = \"5s\"\n"),
-        &["the end comes before", "x.toml:8:8"],
+        &["the run ends before", "x.toml:8:8"],
     );
-    says(
+    assert_contains(
         &warnings("[workload]\n[heal]\nat = \"10s\"\n[[step]]\nat = \"11s\"\nkill = \"r1\"\n"),
-        &["a step after the heal"],
+        &["the step starts after the heal time"],
     );
-    says(
+    assert_contains(
         &errors(
             "[workload]\n[heal]\nat = \"100000s\"\n[nemesis]\nevery = \
              \"1ms\"\n[[nemesis.fault]]\nkill = 1\n",
         ),
         &["too many faults"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[nemesis]\nevery = \"1us\"\n[[nemesis.fault]]\nkill = 1\n"),
         &["1us is out of bounds", "at least 1ms apart"],
     );
-    says(
+    assert_contains(
         &warnings("[workload]\n[nemesis]\nevery = \"1s\"\nfault = []\n"),
-        &["a nemesis without faults"],
+        &["the nemesis has no faults"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[nemesis]\n[[nemesis.fault]]\nkill = 1\n"),
-        &["a nemesis without a pace"],
+        &["`[nemesis]` needs the key `every`"],
     );
 }
 
 #[test]
-fn past_the_budget_damage_may_strike_anybody_and_must_be_seen() {
+fn without_a_budget_any_replica_may_get_detectable_corruption() {
     let file = |steps: &str| format!("[workload]\n[nemesis]\nbudget = \"none\"\n{steps}");
     let leader = "[[step]]\nbit-rot = \"leader\"\n";
-    assert!(good(&file(leader)).nemesis.is_none());
-    says(
+    assert!(load_valid(&file(leader)).nemesis.is_none());
+    assert_contains(
         &errors(&file("[[step]]\nmisdirected-write = 1\n")),
-        &["nothing reveals a misdirected write on every copy"],
+        &["`misdirected-write` requires a fault budget"],
     );
 }
 
 #[test]
 fn bit_rot_stays_within_the_budget() {
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nbit-rot = \"leader\"\n"),
-        &["must be known beforehand"],
+        &["could exceed the fault budget"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[heal]\ncore = \"all\"\n[[step]]\nbit-rot = 1\n"),
-        &["beyond the redundancy budget"],
+        &["corruption exceeds the fault budget"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[[step]]\nbit-rot = [\"r1\", \"r2\"]\n"),
-        &["beyond the redundancy budget", "can lose 1"],
+        &["corruption exceeds the fault budget", "can lose 1"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[heal]\ncore = [\"r1\", \"r2\"]\n[[step]]\nbit-rot = \"r1\"\n"),
-        &["which is in the core"],
+        &["`r1` is in the core"],
     );
 }
 
 #[test]
-fn a_run_has_a_purpose() {
-    says(
+fn inconsistent_workload_checks_and_repro_are_errors() {
+    assert_contains(
         &errors("[[step]]\nkill = \"r1\"\n"),
-        &["nobody asks anything"],
+        &["no client operations"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\nmix = { get = 0 }\n"),
-        &["a mix of nothing"],
+        &["`mix` has no operations"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[checks]\nat-least = \"50%\"\n"),
-        &["`at-least` without `fails`"],
+        &["`at-least` requires `fails`"],
     );
-    says(
+    assert_contains(
         &errors(
             "[workload]\n[repro]\nseed = 1\n\
              branches = [{ event = 9, salt = 1 }, { event = 8, salt = 1 }]\n",
         ),
-        &["branches out of order", "x.toml:7:12", "of their events"],
+        &["`branches` is out of order", "x.toml:7:12", "by `event`"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[repro]\nseed = 1\nbranches = [{ event = 9 }]\n"),
         &["x.toml:7:13", "salt"],
     );
@@ -503,25 +513,25 @@ fn a_run_has_a_purpose() {
         (4, ["there is no replica `r4`", "x.toml:7:11", "r1 to r3"]),
     ] {
         let strike = format!("{{ event = 9, replica = {replica}, after = 0, by = \"kill\" }}");
-        says(
+        assert_contains(
             &errors(&format!(
                 "[workload]\n[repro]\nseed = 1\nstrikes = [{strike}]\n"
             )),
             &parts,
         );
     }
-    says(
+    assert_contains(
         &errors("[workload]\n[clock]\ndrift = [\"1ppm\"]\n"),
-        &["a list of 1 clocks"],
+        &["the list has 1 values"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\nrate = \"5/s\"\nthink = \"1s\"\n"),
         &["both `rate` and `think`"],
     );
 }
 
 #[test]
-fn overrides_change_the_document() {
+fn set_arguments_change_the_document() {
     let sets = [
         "cluster.replicas=5",
         "network.loss=1%",
@@ -562,9 +572,9 @@ fn overrides_change_the_document() {
 }
 
 #[test]
-fn wrong_overrides_point_at_themselves() {
+fn errors_in_set_arguments_point_at_the_argument() {
     let text = format!("{HEAD}[workload]\n");
-    says(
+    assert_contains(
         &errors_of(&text, &["cluster.replica=5"]),
         &[
             "unknown key `replica`",
@@ -573,39 +583,39 @@ fn wrong_overrides_point_at_themselves() {
             "did you mean `replicas`?",
         ],
     );
-    says(
+    assert_contains(
         &errors_of(&text, &["network.loss=1ms"]),
         &["wrong unit in `1ms`", "--> --set:1:14"],
     );
-    says(
+    assert_contains(
         &errors_of(&text, &["engine.window=1", "network.loss=1ms"]),
         &["--> --set:1:14"],
     );
-    says(
+    assert_contains(
         &errors_of(&text, &["network.loss"]),
-        &["an override without a value", "--set KEY=VALUE"],
+        &["the `--set` argument has no value", "--set KEY=VALUE"],
     );
-    says(&errors_of(&text, &["=1"]), &["could be a key"]);
-    says(
+    assert_contains(&errors_of(&text, &["=1"]), &["has an invalid key"]);
+    assert_contains(
         &errors_of(&text, &["title.x=1"]),
-        &["the override finds no `x`", "not a table"],
+        &["cannot set `x`", "not a table"],
     );
-    says(&errors_of(&text, &["step.3.kill=r1"]), &["--set"]);
-    says(
+    assert_contains(&errors_of(&text, &["step.3.kill=r1"]), &["--set"]);
+    assert_contains(
         &errors_of(&text, &["cluster.replicas=12"]),
         &["12 is out of bounds", "--set:1:18"],
     );
 }
 
 #[test]
-fn files_that_cannot_be_read() {
-    says(
+fn unreadable_file_is_an_error() {
+    assert_contains(
         &load_file(Path::new("/no/such.toml"), &[], &names())
             .unwrap_err()
             .to_string(),
         &["cannot read the scenario", "/no/such.toml"],
     );
-    says(
+    assert_contains(
         &load_file(Path::new("/"), &[], &names())
             .unwrap_err()
             .to_string(),
@@ -626,8 +636,8 @@ fn names_come_from_paths() {
 }
 
 #[test]
-fn the_documented_examples_load() {
-    let scripted = good(
+fn scripted_scenario_loads_with_line_numbers() {
+    let scripted = load_valid(
         "[cluster]\nreplicas = 3\nelection-timeout = \"150ms..300ms\"\n[network]\nlatency = \
          \"1ms\"\n[[step]]\nexpect = { leader = \"any\", within = \"2s\" }\n[[step]]\ninvoke = { \
          client = \"c1\", op = \"put\", key = \"x\", value = \"1\", expect = \"ok\" \
@@ -649,13 +659,13 @@ fn the_documented_examples_load() {
 
 proptest! {
     #[test]
-    fn no_text_panics(text in "\\PC{0,80}(\n\\PC{0,40}){0,4}") {
+    fn arbitrary_text_never_panics(text in "\\PC{0,80}(\n\\PC{0,40}){0,4}") {
         let _ = parse("x", &text, &[], &names()).map_err(|error| error.to_string());
     }
 
-    /// Damaged files of the library are an error or a scenario that can be drawn.
+    /// A mutated built-in file either fails to load or can be drawn.
     #[test]
-    fn no_damaged_file_panics(
+    fn mutated_file_never_panics(
         file in 0..crate::embedded::files().len(),
         at in 0..4_000usize,
         length in 0..12usize,
@@ -673,7 +683,7 @@ proptest! {
     }
 
     #[test]
-    fn no_override_panics(set in "[a-z.0-9-]{0,20}=?[-a-z0-9\"{}\\[\\]=.,%\n é]{0,12}") {
+    fn arbitrary_set_argument_never_panics(set in "[a-z.0-9-]{0,20}=?[-a-z0-9\"{}\\[\\]=.,%\n é]{0,12}") {
         let _ = parse(
             "x",
             &format!("{HEAD}[workload]\n"),

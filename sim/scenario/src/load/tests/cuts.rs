@@ -1,29 +1,29 @@
-//! Shapes of partitions, the orders that they go by, where processes die, and the numbers of steps.
+//! Tests of partition shapes, crash points, triggers and step numbers.
 
 use std::collections::BTreeSet;
 
-use super::{errors, good, reports, says, warnings};
+use super::{assert_contains, assert_reports, errors, load_valid, warnings};
 use crate::fault::{Fault, Partition};
 use crate::plan::Verb;
 use crate::plan::draw::draw;
 
 #[test]
-fn a_shape_that_cuts_nothing_is_told_what_it_needs() {
-    let of = |replicas: &str, partition: &str| {
+fn shape_too_large_for_the_cluster_is_a_warning() {
+    let body = |replicas: &str, partition: &str| {
         format!("[cluster]\nreplicas = {replicas}\n[workload]\n[[step]]\npartition = {partition}\n")
     };
-    says(
-        &warnings(&of("3", "\"ring\"")),
+    assert_contains(
+        &warnings(&body("3", "\"ring\"")),
         &[
-            "`ring` cuts nothing in a cluster of 3",
+            "`ring` cuts no link in a cluster of 3",
             "it needs 4 replicas",
         ],
     );
     let several = "{ shape = { pick = [\"ring\", \"chain\"] } }";
-    says(&warnings(&of("3", several)), &["`ring` cuts nothing"]);
-    good(&of("{ pick = [3, 5] }", several));
-    says(
-        &warnings(&of(
+    assert_contains(&warnings(&body("3", several)), &["`ring` cuts no link"]);
+    load_valid(&body("{ pick = [3, 5] }", several));
+    assert_contains(
+        &warnings(&body(
             "{ pick = [3, 5] }",
             "{ shape = { pick = [\"ring\", \"ring\"] } }",
         )),
@@ -32,20 +32,20 @@ fn a_shape_that_cuts_nothing_is_told_what_it_needs() {
 }
 
 #[test]
-fn an_order_names_everybody_and_goes_with_one_shape() {
-    let of = |partition: &str| format!("[workload]\n[[step]]\npartition = {{ {partition} }}\n");
-    good(&of("shape = \"chain\", order = [\"r3\", \"r1\", \"r2\"]"));
+fn order_lists_every_replica_and_needs_one_shape() {
+    let body = |partition: &str| format!("[workload]\n[[step]]\npartition = {{ {partition} }}\n");
+    load_valid(&body("shape = \"chain\", order = [\"r3\", \"r1\", \"r2\"]"));
     let leader = "shape = \"isolate-leader\", order = [\"r3\", \"r1\", \"r2\"], clients = ";
-    good(&of(&format!("{leader}[\"c2\"]")));
+    load_valid(&body(&format!("{leader}[\"c2\"]")));
     for (partition, part) in [
         (format!("{leader}[\"c9\"]"), "there is no client `c9`"),
         (
             "shape = \"chain\", order = [\"r3\", \"r1\"]".into(),
-            "an order of 2",
+            "`order` lists 2 replicas",
         ),
         (
             "shape = \"chain\", order = [\"r3\", \"r3\", \"r1\"]".into(),
-            "there twice",
+            "listed twice",
         ),
         (
             "shape = \"chain\", order = [\"r4\", \"r2\", \"r1\"]".into(),
@@ -53,33 +53,38 @@ fn an_order_names_everybody_and_goes_with_one_shape() {
         ),
         (
             "shape = \"halves\", order = [\"r3\", \"r1\", \"r2\"]".into(),
-            "has no order",
+            "does not take an `order`",
         ),
         (
             "shape = \"chain\", clients = [\"c1\"]".into(),
-            "without an `order`",
+            "requires `order`",
         ),
         (
             format!("{leader}\"half\""),
-            "beside an `order` clients are named",
+            "with `order`, list the clients by name",
         ),
     ] {
-        says(&errors(&of(&partition)), &[part]);
+        assert_contains(&errors(&body(&partition)), &[part]);
     }
 }
 
 #[test]
-fn a_step_has_a_number_of_its_own() {
-    let of = |one: &str, two: &str| {
+fn step_numbers_are_unique() {
+    let body = |one: &str, two: &str| {
         format!(
             "[workload]\n[[step]]\n{one}kill = 1\n[[step]]\n{two}kill = 1\n[[step]]\nheal = \"all\"\n"
         )
     };
-    let numbers =
-        |text: &str| -> Vec<u16> { good(text).steps.iter().map(|step| step.number.0).collect() };
-    assert_eq!(numbers(&of("", "")), [1, 2, 3]);
+    let numbers = |text: &str| -> Vec<u16> {
+        load_valid(text)
+            .steps
+            .iter()
+            .map(|step| step.number.0)
+            .collect()
+    };
+    assert_eq!(numbers(&body("", "")), [1, 2, 3]);
     assert_eq!(
-        numbers(&of("number = 3\n", "number = 1004\n")),
+        numbers(&body("number = 3\n", "number = 1004\n")),
         [3, 1004, 4]
     );
     for (one, two, part) in [
@@ -87,50 +92,50 @@ fn a_step_has_a_number_of_its_own() {
         ("number = 0\n", "", "numbered from 1"),
         ("number = 60001\n", "", "up to"),
     ] {
-        says(&errors(&of(one, two)), &[part]);
+        assert_contains(&errors(&body(one, two)), &[part]);
     }
 }
 
 #[test]
-fn what_is_over_at_once_has_no_hold_at_a_time_either() {
-    let of = |head: &str| {
+fn hold_on_an_instantaneous_fault_is_a_warning() {
+    let body = |head: &str| {
         format!("{head}[workload]\n[[step]]\nat = \"1s\"\nhold = \"1s\"\nbit-rot = 1\n")
     };
-    says(
-        &warnings(&of("")),
-        &["`bit-rot` does not last", "x.toml:7:1"],
+    assert_contains(
+        &warnings(&body("")),
+        &["`bit-rot` is instantaneous", "x.toml:7:1"],
     );
-    // Of the nemesis everything has a length.
-    good(&of("[repro]\nseed = 1\n"));
+    // A reproducer gives every nemesis fault a `hold`.
+    load_valid(&body("[repro]\nseed = 1\n"));
 }
 
 #[test]
-fn a_single_replica_is_not_cut() {
-    let of = |replicas: &str| {
+fn partition_of_a_single_replica_is_a_warning() {
+    let body = |replicas: &str| {
         format!(
             "[cluster]\nreplicas = {replicas}\n[workload]\n[[step]]\nhold = \"1s\"\n\
              partition = {{ shape = {{ pick = [\"halves\", \"hub\"] }} }}\n"
         )
     };
-    let alone = warnings(&of("1"));
-    says(
+    let alone = warnings(&body("1"));
+    assert_contains(
         &alone,
         &[
-            "`halves` cuts nothing in a cluster of 1",
-            "`hub` cuts nothing",
+            "`halves` cuts no link in a cluster of 1",
+            "`hub` cuts no link",
         ],
     );
     assert!(!alone.contains("such as \"halves\""), "{alone}");
-    good(&of("3"));
+    load_valid(&body("3"));
 }
 
 #[test]
-fn deaths_are_of_recoveries() {
-    let of = |kill: &str| {
+fn deaths_requires_the_in_recovery_boundary() {
+    let body = |kill: &str| {
         format!("[workload]\n[[step]]\nhold = \"1s\"\nkill = {{ replicas = 1, {kill} }}\n")
     };
-    good(&of("boundary = \"in-recovery\", deaths = \"1..4\""));
-    good(&of(
+    load_valid(&body("boundary = \"in-recovery\", deaths = \"1..4\""));
+    load_valid(&body(
         "boundary = { pick = [\"now\", \"in-recovery\"] }, deaths = 2",
     ));
     for (kill, part) in [
@@ -148,27 +153,27 @@ fn deaths_are_of_recoveries() {
             "1 to 100 recoveries",
         ),
     ] {
-        reports(&of(kill), &[part]);
+        assert_reports(&body(kill), &[part]);
     }
 }
 
 #[test]
-fn a_script_has_an_end() {
-    let of = |steps: usize| {
+fn script_length_is_bounded() {
+    let body = |steps: usize| {
         format!(
             "[workload]\n{}",
             "[[step]]\nsleep = \"1ms\"\n".repeat(steps)
         )
     };
-    says(
-        &errors(&of(60_001)),
-        &["a script of 60001 steps", "at most 60000"],
+    assert_contains(
+        &errors(&body(60_001)),
+        &["the script has 60001 steps", "at most 60000"],
     );
 }
 
 #[test]
-fn a_moment_is_of_a_message_or_of_a_file() {
-    let of = |rest: &str| {
+fn trigger_needs_exactly_one_condition() {
+    let body = |rest: &str| {
         format!("[workload]\n[[step]]\npower-loss = {{ replicas = \"r1\", {rest} }}\n")
     };
     for right in [
@@ -178,30 +183,30 @@ fn a_moment_is_of_a_message_or_of_a_file() {
         "when = { disk = { pick = [\"rename\", \"sync-dir\"] }, file = \"log\" }",
         "when = { moment = \"completes-quorum\" }",
     ] {
-        good(&of(right));
+        load_valid(&body(right));
     }
-    for (wrong, said) in [
+    for (wrong, expected) in [
         (
             "when = { sends = \"acept\" }",
-            "warning: `acept` is not a kind",
+            "warning: `acept` is not a message kind",
         ),
         ("when = { sent = \"accept\" }", "did you mean `sends`?"),
-        ("when = {}", "none, or several"),
+        ("when = {}", "no trigger, or several"),
         (
             "when = { sends = \"any\", between = [\"write\", \"sync\"] }",
-            "none, or several",
+            "no trigger, or several",
         ),
         (
             "when = { sends = \"any\", file = \"log\" }",
-            "warning: a `file` in a trigger",
+            "warning: `file` is set, but the trigger",
         ),
         (
             "when = { disk = \"sync-dir\", file = \"log\" }",
-            "warning: a `file` in a trigger",
+            "warning: `file` is set, but the trigger",
         ),
         (
             "when = { disk = \"sync\", moment = \"first-ack\" }",
-            "none, or several",
+            "no trigger, or several",
         ),
         (
             "when = { moment = \"first-ac\" }",
@@ -213,37 +218,37 @@ fn a_moment_is_of_a_message_or_of_a_file() {
         ),
         (
             "when = { sends = \"any\" }, boundary = \"in-step\"",
-            "a `when` and a `boundary`",
+            "both `when` and `boundary`",
         ),
     ] {
-        reports(&of(wrong), &[said]);
+        assert_reports(&body(wrong), &[expected]);
     }
 }
 
 #[test]
-fn the_network_is_cut_at_a_moment_too() {
+fn network_faults_accept_a_trigger() {
     for verb in [
         "partition = { shape = \"isolate-leader\"",
         "clog = { from = \"r1\"",
         "slow-link = { by = \"1ms\"",
     ] {
-        let of =
+        let body =
             |when: &str| format!("[workload]\n[[step]]\nhold = \"1s\"\n{verb}, when = {when} }}\n");
-        good(&of("{ sends = \"accepted\" }"));
-        says(&errors(&of("{}")), &["a moment is of a message"]);
+        load_valid(&body("{ sends = \"accepted\" }"));
+        assert_contains(&errors(&body("{}")), &["`when` needs exactly one of"]);
     }
 }
 
 #[test]
-fn a_share_of_the_clients_is_drawn_with_the_leader() {
-    let of = |partition: &str| {
+fn share_of_clients_is_drawn_for_the_leaders_side() {
+    let body = |partition: &str| {
         format!("[workload]\nclients = 5\n[[step]]\nhold = \"1s\"\npartition = {{ {partition} }}\n")
     };
     let with_leader = |share: &str, seed: u64| {
-        let text = of(&format!(
+        let text = body(&format!(
             "shape = \"leader-in-minority\", clients = {share}"
         ));
-        let plan = draw(&good(&text), seed);
+        let plan = draw(&load_valid(&text), seed);
         let Verb::Inject {
             fault: Fault::Partition(Partition::Cut { clients, .. }),
             ..
@@ -261,9 +266,9 @@ fn a_share_of_the_clients_is_drawn_with_the_leader() {
         assert_eq!(half.len(), 3);
         halves.insert(half);
     }
-    assert!(halves.len() > 3, "each seed draws its own: {halves:?}");
-    let text = of("shape = \"halves\", clients = \"all\"");
-    let plan = draw(&good(&text), 1);
+    assert!(halves.len() > 3, "the half must vary by seed: {halves:?}");
+    let text = body("shape = \"halves\", clients = \"all\"");
+    let plan = draw(&load_valid(&text), 1);
     let Verb::Inject {
         fault: Fault::Partition(Partition::Groups(sides)),
         ..
@@ -276,11 +281,11 @@ fn a_share_of_the_clients_is_drawn_with_the_leader() {
 }
 
 #[test]
-fn a_share_of_the_clients_is_of_shapes_that_part_some() {
-    let of = |clients: u8, partition: &str| {
+fn share_of_clients_needs_a_shape_that_assigns_clients() {
+    let body = |clients: u8, partition: &str| {
         format!("[workload]\nclients = {clients}\n[[step]]\npartition = {{ {partition} }}\n")
     };
-    good(&of(
+    load_valid(&body(
         2,
         "shape = { pick = [\"chain\", \"isolate-leader\"] }, clients = \"half\"",
     ));
@@ -288,18 +293,18 @@ fn a_share_of_the_clients_is_of_shapes_that_part_some() {
         (
             2,
             "shape = \"chain\", clients = \"half\"",
-            ["warning: `clients` in a partition", "`isolate-leader`"],
+            ["warning: `clients` is ignored", "`isolate-leader`"],
         ),
         (
             2,
             "shape = { pick = [\"chain\", \"hub\"] }, clients = \"half\"",
-            ["warning: `clients` in a partition", "`isolate-leader`"],
+            ["warning: `clients` is ignored", "`isolate-leader`"],
         ),
         (
             2,
             "groups = [[\"r1\"], [\"r2\"]], clients = \"half\"",
             [
-                "warning: `clients` in a partition",
+                "warning: `clients` is ignored",
                 "name the clients in `groups`",
             ],
         ),
@@ -314,6 +319,6 @@ fn a_share_of_the_clients_is_of_shapes_that_part_some() {
             ["the number", "\"half\""],
         ),
     ] {
-        reports(&of(clients, partition), &parts);
+        assert_reports(&body(clients, partition), &parts);
     }
 }

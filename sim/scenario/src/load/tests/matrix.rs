@@ -1,8 +1,8 @@
-//! Files that are several scenarios.
+//! Tests of the `[matrix]` section.
 
 use crate::test_names::names;
 
-use super::{HEAD, errors, says};
+use super::{HEAD, assert_contains, errors};
 use crate::load::parse_all;
 use crate::model::Scenario;
 use crate::plan::draw::draw;
@@ -21,7 +21,7 @@ fn named(cells: &[Scenario]) -> Vec<&str> {
 }
 
 #[test]
-fn each_combination_is_a_scenario_that_runs_with_its_values() {
+fn each_combination_becomes_a_scenario() {
     let found = cells(TWO, &[]);
     let expected = [
         "x@cluster.replicas=3,disk.sync=1ms",
@@ -38,14 +38,14 @@ fn each_combination_is_a_scenario_that_runs_with_its_values() {
 }
 
 #[test]
-fn an_override_holds_for_every_cell() {
+fn set_argument_applies_to_every_cell() {
     let found = cells(TWO, &["cluster.replicas=7"]);
     assert_eq!(named(&found), ["x@disk.sync=1ms", "x@disk.sync=no2"]);
     assert!(found.iter().all(|cell| cell.replicas().min() == 7));
 }
 
 #[test]
-fn a_value_in_a_name_leads_nowhere() {
+fn cell_name_has_no_path_separator() {
     let found = cells("[matrix]\nworkload.rate = [\"40/s\", \"100 /s\"]\n", &[]);
     assert_eq!(
         named(&found),
@@ -54,40 +54,40 @@ fn a_value_in_a_name_leads_nowhere() {
 }
 
 #[test]
-fn what_is_wrong_with_a_value_is_told_where_it_stands() {
-    says(
+fn invalid_matrix_is_reported() {
+    assert_contains(
         &errors("[workload]\n[matrix]\ncluster.replicas = [3, 50]\n"),
         &["50", "a cluster has 1 to 9 replicas"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[matrix]\ncluster.replica = [3]\n"),
         &["unknown key `replica`", "did you mean `replicas`?"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[matrix]\ncluster.replicas = 3\n"),
         &["not a list of values", "`cluster.replicas = [3, 5]`"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[matrix]\ncluster.replicas = [3, 1]\n[[step]]\nkill = \"r2\"\n"),
         &[
             "there is no replica `r2`",
-            "so it is with cluster.replicas=1",
+            "the matrix cell cluster.replicas=1 is invalid",
         ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[matrix]\nengine.batch = [2, \"2\"]\n"),
-        &["`2` is there twice"],
+        &["`2` is listed twice"],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[matrix]\ntitle = [\"a\", \"b\"]\n"),
-        &["combinations cannot differ in `title`"],
+        &["a matrix cannot vary `title`"],
     );
-    says(
+    assert_contains(
         &errors("matrix = 3\n[workload]\n"),
         &["not a list of values"],
     );
     let many: Vec<String> = (0..17).map(|value| value.to_string()).collect();
     let many = many.join(", ");
     let body = format!("[workload]\n[matrix]\nengine.window = [{many}]\nengine.batch = [{many}]\n");
-    says(&errors(&body), &["more than 256 combinations"]);
+    assert_contains(&errors(&body), &["more than 256 combinations"]);
 }

@@ -1,18 +1,18 @@
-//! What is said about overrides that say nothing, or too much.
+//! Tests of the errors and warnings about `[[override]]` entries.
 
 use super::*;
 
 #[test]
-fn an_override_names_one_thing_and_says_how_it_goes() {
+fn override_needs_one_target_and_a_matching_effect() {
     let message = "message = { from = \"r1\", to = \"r2\"";
     for (body, parts) in [
         (
             "lost = true".to_owned(),
-            ["needs either `message` or `disk`", "kind = \"accept\""],
+            ["exactly one of `message` and `disk`", "kind = \"accept\""],
         ),
         (
             format!("{message} }}"),
-            ["warning: an override that changes nothing", "`copy-after`"],
+            ["warning: the override changes nothing", "`copy-after`"],
         ),
         (
             format!("{message}, nth = 0 }}\nlost = true"),
@@ -20,11 +20,11 @@ fn an_override_names_one_thing_and_says_how_it_goes() {
         ),
         (
             format!("{message} }}\nlost = true\ntakes = \"1ms\""),
-            ["a disk's key", "x.toml:8:9"],
+            ["applies only to a `disk` override", "x.toml:8:9"],
         ),
         (
             format!("{message} }}\ndelay = \"1ms..2ms\""),
-            ["a time that is drawn", "x.toml:7:9"],
+            ["needs a fixed time", "x.toml:7:9"],
         ),
         (
             "message = { from = \"r4\", to = \"r2\" }\nlost = true".to_owned(),
@@ -32,12 +32,15 @@ fn an_override_names_one_thing_and_says_how_it_goes() {
         ),
         (
             "message = { from = \"leader\", to = \"r2\" }\nlost = true".to_owned(),
-            ["`leader` is nobody", "\"c1\" for a client"],
+            [
+                "`leader` is not the name of a replica or client",
+                "\"c1\" for a client",
+            ],
         ),
         (
             "message = { from = \"r1\", to = \"r2\", kind = \"acepted\" }\nlost = true".to_owned(),
             [
-                "`acepted` is not a kind of messages",
+                "`acepted` is not a message kind",
                 "did you mean `accepted`?",
             ],
         ),
@@ -51,28 +54,34 @@ fn an_override_names_one_thing_and_says_how_it_goes() {
         ),
         (
             "message = { from = \"r1\", to = \"r1\" }\nlost = true".to_owned(),
-            ["from somebody to itself", "name two"],
+            ["`from` and `to` are the same", "two different names"],
         ),
         (
             format!("{message} }}\nlost = true\n[[override]]\n{message} }}\nlost = false"),
-            ["two overrides of one thing", "x.toml:8:1"],
+            ["two overrides have the same target", "x.toml:8:1"],
         ),
         (
             "disk = { replica = \"r1\", op = \"snyc\" }\nfails = true".to_owned(),
-            ["`snyc` is no value of `op`", "did you mean `sync`?"],
+            [
+                "`snyc` is not a valid value for `op`",
+                "did you mean `sync`?",
+            ],
         ),
         (
             "disk = { replica = \"c1\", op = \"sync\" }\nfails = true".to_owned(),
-            ["the disk of a client", "name of a replica"],
+            ["a client has no disk", "name of a replica"],
         ),
         (
             "disk = { replica = \"r1\", op = \"sync\" }\nlost = true".to_owned(),
-            ["a message's key for a disk", "`takes` and `fails`"],
+            [
+                "applies only to a `message` override",
+                "`takes` and `fails`",
+            ],
         ),
     ] {
-        reports(&format!("[workload]\n[[override]]\n{body}\n"), &parts);
+        assert_reports(&format!("[workload]\n[[override]]\n{body}\n"), &parts);
     }
     let body = "disk = { replica = \"r3\", op = \"sync\", nth = 4 }\nfails = true";
-    let read = good(&format!("[workload]\n[[override]]\n{body}\n"));
+    let read = load_valid(&format!("[workload]\n[[override]]\n{body}\n"));
     assert_eq!(read.overrides[0].to_string(), "the 4th sync of r3");
 }

@@ -1,11 +1,11 @@
-//! `[subject]`: settings that one engine alone has.
+//! Tests of the engine-specific settings in `[subject]`.
 
 use std::collections::BTreeSet;
 
 use crate::test_names::names;
 use synod_adapter::settings::OwnSetting;
 
-use super::{HEAD, says};
+use super::{HEAD, assert_contains};
 use crate::form::Repro;
 use crate::load::{parse, parse_all};
 use crate::model::Scenario;
@@ -17,7 +17,7 @@ use crate::problem::LoadError;
 const SNAPSHOT: OwnSetting = OwnSetting {
     name: "snapshot",
     values: &["full", "delta"],
-    doc: "what a snapshot holds",
+    doc: "the contents of a snapshot",
 };
 
 fn with_guest() -> Names {
@@ -32,7 +32,7 @@ fn with_guest() -> Names {
     names
 }
 
-fn of(body: &str) -> Result<Scenario, LoadError> {
+fn load(body: &str) -> Result<Scenario, LoadError> {
     parse(
         "x",
         &format!("{HEAD}{body}[workload]\n"),
@@ -41,14 +41,14 @@ fn of(body: &str) -> Result<Scenario, LoadError> {
     )
 }
 
-fn wrong(body: &str) -> String {
-    of(body).expect_err("it is wrong").to_string()
+fn load_errors(body: &str) -> String {
+    load(body).expect_err("the scenario is invalid").to_string()
 }
 
 #[test]
-fn settings_are_drawn_by_the_seed_and_stand_in_reproducers() {
+fn settings_are_drawn_per_seed_and_kept_in_reproducers() {
     let picks = "[subject]\nname = \"guest\"\nsnapshot = { pick = [\"full\", \"delta\"] }\n";
-    let scenario = of(picks).unwrap_or_else(|error| panic!("{error}"));
+    let scenario = load(picks).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(scenario.subject.as_deref(), Some("guest"));
     let mut drawn = BTreeSet::new();
     for seed in 0..20 {
@@ -69,7 +69,7 @@ fn settings_are_drawn_by_the_seed_and_stand_in_reproducers() {
 }
 
 #[test]
-fn a_matrix_and_an_override_set_them_too() {
+fn matrix_and_set_argument_can_assign_settings() {
     let text = format!("{HEAD}[matrix]\nsubject.snapshot = [\"full\", \"delta\"]\n[workload]\n");
     let cells = parse_all("x", &text, &[], &with_guest()).unwrap_or_else(|error| panic!("{error}"));
     let names: Vec<&str> = cells.iter().map(|cell| &cell.name[..]).collect();
@@ -78,20 +78,25 @@ fn a_matrix_and_an_override_set_them_too() {
         ["x@subject.snapshot=full", "x@subject.snapshot=delta"]
     );
     let set = ["subject.snapshot=delta".to_owned()];
-    let one = parse("x", &format!("{HEAD}[workload]\n"), &set, &with_guest());
-    assert_eq!(one.map(|one| one.own["snapshot"].0.len()).ok(), Some(1));
+    let scenario = parse("x", &format!("{HEAD}[workload]\n"), &set, &with_guest());
+    assert_eq!(
+        scenario
+            .map(|scenario| scenario.own["snapshot"].0.len())
+            .ok(),
+        Some(1)
+    );
 }
 
 #[test]
-fn a_section_is_laid_over_a_name() {
+fn subject_section_merges_with_an_inherited_name() {
     let text = format!("{HEAD}extends = \"../negative/primary-copy-paused.toml\"\n[subject]\n");
-    let one = parse("safety/x", &text, &[], &with_guest());
-    let one = one.unwrap_or_else(|error| panic!("{error}"));
-    assert_eq!(one.subject.as_deref(), Some("primary_copy"));
+    let scenario = parse("safety/x", &text, &[], &with_guest());
+    let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+    assert_eq!(scenario.subject.as_deref(), Some("primary_copy"));
 }
 
 #[test]
-fn an_override_for_one_engine_comes_by_files_of_others() {
+fn set_argument_is_accepted_by_files_of_other_engines() {
     let set = |text: &str, value: &str| {
         let sets = [format!("subject.snapshot={value}")];
         parse(
@@ -106,49 +111,49 @@ fn an_override_for_one_engine_comes_by_files_of_others() {
         ("subject = \"synod\"\n", "synod"),
         ("[subject]\nname = \"synod\"\n", "synod"),
     ] {
-        let one = set(text, "delta").unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(one.subject.as_deref(), Some(name));
-        assert_eq!(one.own["snapshot"].0, ["delta"]);
+        let scenario = set(text, "delta").unwrap_or_else(|error| panic!("{error}"));
+        assert_eq!(scenario.subject.as_deref(), Some(name));
+        assert_eq!(scenario.own["snapshot"].0, ["delta"]);
     }
-    let wrong = set("subject = \"synod\"\n", "dlta").expect_err("nobody knows it");
-    says(&wrong.to_string(), &["did you mean `delta`?"]);
+    let wrong = set("subject = \"synod\"\n", "dlta").expect_err("no engine has this value");
+    assert_contains(&wrong.to_string(), &["did you mean `delta`?"]);
     for sets in [
         ["subject=guest", "subject.snapshot=full"],
         ["subject.snapshot=full", "subject=guest"],
     ] {
         let text = format!("{HEAD}subject = \"synod\"\n[workload]\n");
-        let one = parse("x", &text, &sets.map(str::to_owned), &with_guest());
-        let one = one.unwrap_or_else(|error| panic!("{error}"));
-        assert_eq!(one.subject.as_deref(), Some("guest"));
-        assert_eq!(one.own["snapshot"].0, ["full"]);
+        let scenario = parse("x", &text, &sets.map(str::to_owned), &with_guest());
+        let scenario = scenario.unwrap_or_else(|error| panic!("{error}"));
+        assert_eq!(scenario.subject.as_deref(), Some("guest"));
+        assert_eq!(scenario.own["snapshot"].0, ["full"]);
     }
 }
 
 #[test]
-fn what_an_engine_does_not_know_is_told_with_what_it_does() {
-    says(
-        &wrong("[subject]\nsnapshots = \"full\"\n"),
+fn unknown_setting_is_reported_with_the_known_ones() {
+    assert_contains(
+        &load_errors("[subject]\nsnapshots = \"full\"\n"),
         &[
             "unknown key `snapshots`",
             "x.toml:5:1",
             "did you mean `snapshot`?",
         ],
     );
-    says(
-        &wrong("[subject]\nsnapshot = \"dlta\"\n"),
+    assert_contains(
+        &load_errors("[subject]\nsnapshot = \"dlta\"\n"),
         &[
-            "`dlta` is no value of `snapshot`",
+            "`dlta` is not a valid value for `snapshot`",
             "x.toml:5:12",
             "did you mean `delta`?",
         ],
     );
-    says(
-        &wrong("[subject]\nname = \"synod\"\nsnapshot = \"full\"\n"),
+    assert_contains(
+        &load_errors("[subject]\nname = \"synod\"\nsnapshot = \"full\"\n"),
         &["unknown key `snapshot`", "x.toml:6:1", "in [engine]"],
     );
-    says(
-        &wrong("[subject]\nname = \"gest\"\n"),
+    assert_contains(
+        &load_errors("[subject]\nname = \"gest\"\n"),
         &["did you mean `guest`?"],
     );
-    says(&wrong("subject = 3\n"), &["x.toml:4:11"]);
+    assert_contains(&load_errors("subject = 3\n"), &["x.toml:4:11"]);
 }

@@ -1,9 +1,9 @@
-//! Whom a verb is about, and what comes of that in a plan.
+//! Tests of replica selections and of the targets that a plan draws from them.
 
 use crate::test_names::names;
 use synod_adapter::ids::Node;
 
-use super::{good, reports, says, warnings};
+use super::{assert_contains, assert_reports, load_valid, warnings};
 use crate::fault::{Fault, Who};
 use crate::form::Repro;
 use crate::load::parse;
@@ -11,14 +11,14 @@ use crate::plan::draw::draw;
 use crate::plan::pin::to_toml;
 use crate::plan::{Expectation, Verb};
 
-fn of(steps: &str) -> String {
+fn body(steps: &str) -> String {
     format!("[cluster]\nreplicas = 5\n[workload]\n{steps}")
 }
 
-/// Whom the pauses of this plan are about.
+/// Returns the target of each `pause` step in the plan of `seed`.
 fn paused(text: &str, seed: u64) -> Vec<Who> {
-    let plan = draw(&good(text), seed);
-    let whom = |verb: &Verb| match verb {
+    let plan = draw(&load_valid(text), seed);
+    let target = |verb: &Verb| match verb {
         Verb::Inject {
             fault: Fault::Pause(who),
             ..
@@ -27,41 +27,41 @@ fn paused(text: &str, seed: u64) -> Vec<Who> {
     };
     plan.script
         .iter()
-        .filter_map(|step| whom(&step.verb))
+        .filter_map(|step| target(&step.verb))
         .collect()
 }
 
 #[test]
-fn parts_of_a_cluster_are_drawn_and_roles_stay() {
-    let text = of(
+fn plan_draws_random_selections_and_keeps_roles() {
+    let text = body(
         "[[step]]\npause = \"minority\"\n[[step]]\npause = \"majority\"\n\
                    [[step]]\npause = \"core\"\n[[step]]\npause = \"follower\"\n",
     );
     let mut minorities = std::collections::BTreeSet::new();
     for seed in 0..20 {
-        let who = paused(&text, seed);
+        let targets = paused(&text, seed);
         let [
             Who::Nodes(few),
             Who::Nodes(most),
             Who::Nodes(core),
             Who::Follower,
-        ] = who.as_slice()
+        ] = targets.as_slice()
         else {
-            panic!("{who:?}");
+            panic!("{targets:?}");
         };
         assert_eq!((few.len(), most.len()), (2, 3));
-        assert_eq!(*core, draw(&good(&text), seed).heal.core);
+        assert_eq!(*core, draw(&load_valid(&text), seed).heal.core);
         minorities.insert(few.clone());
     }
     assert!(
         minorities.len() > 3,
-        "each seed draws its own: {minorities:?}"
+        "the minority must vary by seed: {minorities:?}"
     );
 }
 
 #[test]
-fn a_plan_with_these_words_comes_back_from_its_file() {
-    let text = of(
+fn selections_round_trip_through_a_reproducer() {
+    let text = body(
         "[[step]]\nexpect = { operations = \"5..9\", within = \"2s\" }\n\
                    [[step]]\npause = \"follower\"\n[[step]]\n\
                    partition = { groups = [[\"follower\", \"c1\"], [\"leader\"]] }\n\
@@ -69,7 +69,7 @@ fn a_plan_with_these_words_comes_back_from_its_file() {
                    [[step]]\nexpect = { lag = { replica = \"r3\", slots = \"20..all\" } }\n\
                    [[step]]\nexpect = { lag = { replica = \"r3\", slots = \"0..3\" }, for = \"1s\" }\n",
     );
-    let plan = draw(&good(&text), 3);
+    let plan = draw(&load_valid(&text), 3);
     let Verb::Expect {
         what: Expectation::Operations(count),
         ..
@@ -94,27 +94,33 @@ fn a_plan_with_these_words_comes_back_from_its_file() {
 }
 
 #[test]
-fn what_cannot_be_meant_is_refused() {
+fn invalid_selections_and_conditions_are_reported() {
     for (step, parts) in [
-        ("restart = \"minority\"", ["needs to know whom", "\"core\""]),
+        (
+            "restart = \"minority\"",
+            ["needs specific replicas", "\"core\""],
+        ),
         (
             "bit-rot = \"minority\"",
-            ["must be known beforehand", "or names"],
+            ["could exceed the fault budget", "or names"],
         ),
         (
             "disk-loss = \"core\"",
-            ["must be known beforehand", "or names"],
+            ["could exceed the fault budget", "or names"],
         ),
         (
             "bit-rot = \"last-holder\"",
             [
-                "warning: the budget spares the last holder",
+                "warning: the fault budget protects `last-holder`",
                 "budget = \"none\"",
             ],
         ),
         (
             "pause = \"last-holdr\"",
-            ["did you mean `last-holder`?", "selects no replicas"],
+            [
+                "did you mean `last-holder`?",
+                "is not a selection of replicas",
+            ],
         ),
         (
             "pause = \"folower\"",
@@ -122,15 +128,15 @@ fn what_cannot_be_meant_is_refused() {
         ),
         (
             "partition = { groups = [[\"minority\"], [\"r1\"]] }",
-            ["`minority` is on no side", "follower"],
+            ["`minority` cannot be a member", "follower"],
         ),
         (
             "expect = { operations = 401 }",
-            ["401 operations are waited for", "ask for 400 at most"],
+            ["waits for 401 operations", "invokes at most 400"],
         ),
         (
             "expect = { operations = 0 }",
-            ["0 is out of bounds", "can be waited for"],
+            ["0 is out of bounds", "a step waits for 1 to"],
         ),
         (
             "expect = { lag = { replica = \"r6\", slots = \"20..all\" } }",
@@ -143,21 +149,21 @@ fn what_cannot_be_meant_is_refused() {
         (
             "expect = { lag = { replica = \"r3\", slots = 20 } }",
             [
-                "`20` is no range of slots",
+                "`20` is not a range of slot counts",
                 "write \"20..all\" for 20 or more",
             ],
         ),
         (
             "expect = { lag = { replica = \"r3\", slots = \"3..1\" } }",
-            ["`3..1` is no range of slots", "\"0..3\""],
+            ["`3..1` is not a range of slot counts", "\"0..3\""],
         ),
         (
             "expect = { lag = { replica = \"r3\", slots = \"0..all\" } }",
-            ["every replica lacks 0 slots or more", "write \"20..all\""],
+            ["`0..all` slots is always true", "write \"20..all\""],
         ),
         (
             "expect = { lag = \"r3\" }",
-            ["`lag` is a table", "write lag = {"],
+            ["`lag` must be a table", "write lag = {"],
         ),
         (
             "expect = { lag = { replica = \"r3\" } }",
@@ -168,9 +174,9 @@ fn what_cannot_be_meant_is_refused() {
             ["unknown key `lagg`", "did you mean `lag`?"],
         ),
     ] {
-        reports(&of(&format!("[[step]]\n{step}\n")), &parts);
+        assert_reports(&body(&format!("[[step]]\n{step}\n")), &parts);
     }
-    says(
+    assert_contains(
         &warnings("[cluster]\nreplicas = 2\n[workload]\n[[step]]\npause = \"minority\"\n"),
         &["a cluster of 2 has no minority"],
     );

@@ -1,4 +1,5 @@
-//! Values that are none: all of a file's are told at once, each in its place, and in our own words.
+//! Tests of invalid and ineffective values. One load reports all of them, each at its own span and
+//! in the terms of the scenario format.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +8,8 @@ use toml::Value;
 use super::*;
 use crate::embedded;
 
-/// What serde and the TOML crate call things.
-const THEIRS: [&str; 12] = [
+/// Terms of `serde` and `toml` that must not appear in an error.
+const SERDE_TERMS: [&str; 12] = [
     "invalid type",
     "invalid value",
     "invalid length",
@@ -24,7 +25,7 @@ const THEIRS: [&str; 12] = [
 ];
 
 #[test]
-fn all_that_is_wrong_is_told_at_once() {
+fn all_errors_are_reported_together() {
     let body = "longer = 2.5
 weight = -1
 cluster = 5
@@ -67,30 +68,30 @@ time = \"10ms\"
         ("x.toml:13:14", "`many` is not a number"),
         ("x.toml:14:8", "both `rate` and `think`"),
         ("x.toml:17:9", "at least 1ms apart"),
-        ("x.toml:19:35", "is no value of `boundary`"),
-        ("x.toml:21:32", "`x` is on no side"),
-        ("x.toml:21:49", "`?` is on no side"),
+        ("x.toml:19:35", "is not a valid value for `boundary`"),
+        ("x.toml:21:32", "`x` cannot be a member"),
+        ("x.toml:21:49", "`?` cannot be a member"),
         ("x.toml:23:10", "unknown key `pick`"),
         ("x.toml:25:18", "did you mean `accept`?"),
         ("x.toml:25:45", "`nth` counts from 1"),
-        ("x.toml:27:11", "`restart` needs to know whom"),
-        ("x.toml:29:8", "`most` is not a core"),
+        ("x.toml:27:11", "`restart` needs specific replicas"),
+        ("x.toml:29:8", "`most` is not a valid `core`"),
         ("x.toml:31:15", "did you mean `leader-changed`?"),
-        ("x.toml:31:32", "the number `5` does not belong here"),
+        ("x.toml:31:32", "the number `5` is not valid here"),
     ];
     for (place, part) in places {
-        says(&message, &[place, part]);
+        assert_contains(&message, &[place, part]);
     }
-    // No more than that: nothing is said of what a wrong value would have made of the rest.
+    // An invalid value causes no follow-up errors.
     let count = message.matches("error: ").count() + message.matches("warning: ").count();
     assert_eq!(count, places.len() + 1, "{message}");
-    says(&message, &["the key `replicas` is missing"]);
+    assert_contains(&message, &["the key `replicas` is missing"]);
 }
 
-/// Puts something in the stead of a value, and gives the whole document.
+/// Returns the whole document with one value replaced by the argument.
 type Put<'a> = &'a dyn Fn(Value) -> Value;
 
-/// Each place of a document, by the keys that lead there.
+/// Calls `found` for each value of a document, with its key path and a function that replaces it.
 fn each_place(of: &Value, path: &str, found: &mut dyn FnMut(&str, Put<'_>)) {
     match of {
         Value::Table(table) => {
@@ -120,14 +121,13 @@ fn each_place(of: &Value, path: &str, found: &mut dyn FnMut(&str, Put<'_>)) {
     found(path, &|other| other);
 }
 
-/// Every value of the library, replaced by everything that it is not: one for each way of keys that
-/// leads to any.
+/// Replaces one value per key path of the built-in library by values of every type.
 #[test]
-fn no_value_is_refused_in_the_words_of_others() {
+fn errors_never_use_serde_terms() {
     let wrongs = "v = ['', '5', '5ms', 'no', 5, -1, 0, 0.5, true, [], [5], {}, 99999999999, 2024-01-01, \
                   { pick = 1 }, { pick = [[]] }, '9..1']";
-    let mut wrongs: toml::Table = wrongs.parse().expect("it is TOML");
-    let wrongs = wrongs.remove("v").expect("it is there");
+    let mut wrongs: toml::Table = wrongs.parse().expect("valid TOML");
+    let wrongs = wrongs.remove("v").expect("`v` is assigned above");
     let names = names();
     let (mut tried, mut refused) = (BTreeSet::new(), 0);
     for (name, text) in embedded::files() {
@@ -136,24 +136,24 @@ fn no_value_is_refused_in_the_words_of_others() {
             if !tried.insert(path.to_owned()) {
                 return;
             }
-            for wrong in wrongs.as_array().expect("it is a list") {
+            for wrong in wrongs.as_array().expect("`v` is a list") {
                 let Value::Table(changed) = put(wrong.clone()) else {
                     continue;
                 };
-                let text = toml::to_string(&changed).expect("a document");
+                let text = toml::to_string(&changed).expect("a table can be serialized");
                 let Err(error) = parse(name, &text, &[], &names) else {
                     continue;
                 };
                 refused += 1;
                 for problem in error.problems() {
                     let wrong = &problem.wrong;
-                    // Names of checks are ours, whatever they are.
+                    // The list of known check names may contain any word.
                     let help = wrong.help.split("known: ").next().unwrap_or_default();
-                    let said = format!("{} {} {help}", wrong.title, wrong.label);
-                    for theirs in THEIRS {
-                        assert!(!said.contains(theirs), "{name}: {said}\n{text}");
+                    let message = format!("{} {} {help}", wrong.title, wrong.label);
+                    for term in SERDE_TERMS {
+                        assert!(!message.contains(term), "{name}: {message}\n{text}");
                     }
-                    assert!(!wrong.help.is_empty(), "{said}\n{text}");
+                    assert!(!wrong.help.is_empty(), "{message}\n{text}");
                 }
             }
         });
@@ -162,7 +162,7 @@ fn no_value_is_refused_in_the_words_of_others() {
 }
 
 #[test]
-fn what_can_never_do_anything_is_a_warning() {
+fn fault_without_effect_is_a_warning() {
     let step = |fault: &str| format!("[workload]\n[[step]]\n{fault}\n");
     for (fault, part) in [
         (
@@ -174,32 +174,29 @@ fn what_can_never_do_anything_is_a_warning() {
             "to itself",
         ),
         ("clog = { from = [\"r2\"], to = \"r2\" }", "to itself"),
-        ("duplicate = { rate = \"0%\" }", "whose `rate` is zero"),
+        ("duplicate = { rate = \"0%\" }", "`rate` is zero"),
         (
             "sync-failure = { replicas = 1, rate = \"0%\" }",
-            "whose `rate` is zero",
+            "`rate` is zero",
         ),
-        ("slow-link = { by = \"0s\" }", "whose `by` is zero"),
-        (
-            "slow-disk = { replicas = 1, by = \"0ms\" }",
-            "whose `by` is zero",
-        ),
+        ("slow-link = { by = \"0s\" }", "`by` is zero"),
+        ("slow-disk = { replicas = 1, by = \"0ms\" }", "`by` is zero"),
         (
             "bit-rot = { replicas = 1, files = \"lgo\" }",
-            "its files begin with log-",
+            "its file names start with log-",
         ),
         (
             "kill = { replicas = 1, when = { between = [\"write\", \"sync\"], file = \"data\" } }",
-            "no file of this engine begins with `data`",
+            "no file of this engine starts with `data`",
         ),
-        ("hold = \"0s\"\npause = 1", "ends when it begins"),
+        ("hold = \"0s\"\npause = 1", "`hold` is zero"),
         (
             "partition = { groups = [[\"c1\"], [\"c2\"]] }",
-            "a partition among clients",
+            "separates only clients",
         ),
-        ("resume = \"all\"", "a `resume` where nothing pauses"),
+        ("resume = \"all\"", "no fault pauses a replica"),
     ] {
-        says(&warnings(&step(fault)), &[part, "x.toml:6:"]);
+        assert_contains(&warnings(&step(fault)), &[part, "x.toml:6:"]);
     }
     for fault in [
         "lose = { from = \"r1\", to = [\"r1\", \"r2\"] }",
@@ -208,74 +205,82 @@ fn what_can_never_do_anything_is_a_warning() {
         "hold = \"0s\"\nkill = 1",
         "pause = \"r1\"\n[[step]]\nresume = \"r1\"",
     ] {
-        good(&step(fault));
+        load_valid(&step(fault));
     }
     let strikes = "[workload]\n[repro]\nseed = 1\nstrikes = [{ event = 9, replica = 1, after = 0, \
                    by = \"kill\", keep = [";
-    good(&format!("{strikes}\"log-00000002#7+\"] }}]\n"));
-    says(
+    load_valid(&format!("{strikes}\"log-00000002#7+\"] }}]\n"));
+    assert_contains(
         &errors(&format!("{strikes}\"nonsense#1\"] }}]\n")),
         &[
-            "no file of this engine begins with `nonsense`",
+            "no file of this engine starts with `nonsense`",
             "log-, promise-",
         ],
     );
-    says(
+    assert_contains(
         &errors(&format!("{strikes}\"log-00000002\"] }}]\n")),
-        &["names nothing unsynced", "FILE#7"],
+        &["`log-00000002` ", "FILE#7"],
     );
 }
 
 #[test]
-fn what_can_never_matter_is_reported() {
+fn ineffective_settings_are_reported() {
     for (lines, part) in [
-        ("[engine]\nscrub = \"1ns\"", "read without a rest"),
+        (
+            "[engine]\nscrub = \"1ns\"",
+            "the scrub interval is below 1ms",
+        ),
         (
             "[checks]\nmilestones = [\"damage-found\"]\n[engine]\nscrub = \"0s\"",
-            "warning: the milestone `damage-found` with scrub = 0",
+            "warning: the milestone `damage-found` requires scrubbing",
         ),
         (
             "[[step]]\nrestart = \"all\"",
-            "warning: a `restart` where nothing is ever down",
+            "warning: `restart` is used, but no fault stops a replica",
         ),
         (
             "[[step]]\nat = \"5s\"\npause = 1\n[[step]]\nat = \"2s..3s\"\nkill = 1",
-            "warning: a step at 3s behind one at 5s",
+            "warning: a step at 3s follows a step at 5s",
         ),
     ] {
-        reports(&format!("[workload]\n{lines}\n"), &[part]);
+        assert_reports(&format!("[workload]\n{lines}\n"), &[part]);
     }
-    says(
+    assert_contains(
         &warnings("[workload]\nclients = 2\nsticky = 3\n"),
-        &["3 sticky clients in a workload of 2", "write at most 2"],
+        &[
+            "`sticky` is 3, but the workload has 2 clients",
+            "write at most 2",
+        ],
     );
-    says(
+    assert_contains(
         &errors("[workload]\nclients = 2\nidle = [\"c1\", \"c2\"]\n"),
-        &["nobody asks anything"],
+        &["no client operations"],
     );
-    good("[workload]\nclients = 2\nsticky = 2\nidle = [\"c2\"]\n");
-    good("[workload]\n[[step]]\nat = \"2s..5s\"\npause = 1\n[[step]]\nat = \"3s\"\nkill = 1\n");
+    load_valid("[workload]\nclients = 2\nsticky = 2\nidle = [\"c2\"]\n");
+    load_valid(
+        "[workload]\n[[step]]\nat = \"2s..5s\"\npause = 1\n[[step]]\nat = \"3s\"\nkill = 1\n",
+    );
 }
 
 #[test]
-fn what_is_asked_can_be_done_in_time() {
-    let of = |operations: &str, end: &str| {
+fn operations_must_fit_in_the_event_limit() {
+    let body = |operations: &str, end: &str| {
         format!("[workload]\noperations = {operations}\nrate = \"1000000/s\"\n{end}")
     };
-    says(
-        &warnings(&of("10_000_000", "")),
+    assert_contains(
+        &warnings(&body("10_000_000", "")),
         &[
             "10000000 operations do not fit in 5000000 events",
             "x.toml:5:14",
             "at most 2500000",
         ],
     );
-    good(&of("10_000_000", "[end]\nevents = 20_000_000\n"));
-    good(&of("2_500_000", ""));
+    load_valid(&body("10_000_000", "[end]\nevents = 20_000_000\n"));
+    load_valid(&body("2_500_000", ""));
 }
 
 #[test]
-fn what_takes_no_time_is_reported() {
+fn zero_deadlines_are_reported() {
     for (line, help) in [
         ("[end]\ntime = \"0s\"", "warning: 0s is replaced by 1ms"),
         (
@@ -284,42 +289,42 @@ fn what_takes_no_time_is_reported() {
         ),
         (
             "[heal]\nfirst-answer-within = \"0s\"",
-            "1ms or more for its first answer",
+            "the deadline is at least 1ms",
         ),
     ] {
-        reports(&format!("[workload]\n{line}\n"), &[help, "x.toml:6:"]);
+        assert_reports(&format!("[workload]\n{line}\n"), &[help, "x.toml:6:"]);
     }
 }
 
 #[test]
-fn segments_are_whole_blocks() {
-    says(
+fn segment_size_is_rounded_up_to_whole_blocks() {
+    assert_contains(
         &warnings("[workload]\n[engine]\nsegment = \"5000B\"\n"),
         &["a segment is a multiple of 4KiB", "\"8KiB\""],
     );
-    says(
+    assert_contains(
         &warnings("[workload]\n[engine]\nsegment-after-restart = \"4KiB..9KiB\"\n"),
         &["a segment is a multiple of 4KiB", "\"12KiB\""],
     );
-    says(
+    assert_contains(
         &errors("[workload]\n[engine]\nsegment = \"1KiB\"\n"),
         &["1KiB is out of bounds"],
     );
 }
 
 #[test]
-fn values_are_as_large_as_is_said_or_capped() {
-    let of =
+fn value_size_is_kept_or_capped() {
+    let body =
         |size: &str| format!("[engine]\nsegment = \"4KiB\"\n[workload]\nvalue-size = \"{size}\"\n");
     for (size, bytes) in [("0B", 0), ("1024B", 1024), ("1500B", 1500), ("1792B", 1792)] {
-        assert_eq!(draw(&good(&of(size)), 1).workload.value_size, bytes);
+        assert_eq!(draw(&load_valid(&body(size)), 1).workload.value_size, bytes);
     }
-    says(
-        &warnings(&of("1000B..2KiB")),
+    assert_contains(
+        &warnings(&body("1000B..2KiB")),
         &["2KiB is replaced by 1792B", "x.toml:7:14", "half a segment"],
     );
-    good("[workload]\nvalue-size = \"4KiB\"\n");
-    says(
+    load_valid("[workload]\nvalue-size = \"4KiB\"\n");
+    assert_contains(
         &warnings("[workload]\nvalue-size = \"5KiB\"\n"),
         &["5KiB is replaced by 4KiB", "x.toml:5:14", "at most 4KiB"],
     );
