@@ -9,7 +9,7 @@ use crate::model::{Condition, Expect, Invoke};
 use crate::select::{CLIENTS_MAX, Select, client};
 use crate::steps::{Cast, Extent};
 use crate::units::Count;
-use crate::value::Ranged;
+use crate::value::{Ranged, suggest};
 
 type ConditionOf = fn(Select) -> Condition;
 
@@ -129,13 +129,12 @@ impl Cast<'_> {
                 return None;
             }
             _ => {
-                let meant = crate::value::nearest(&op, Action::KINDS.into_iter())
-                    .map_or(String::new(), |op| format!("did you mean `{op}`? "));
+                let hint = suggest(&op, Action::KINDS.into_iter());
                 self.wrong(
                     self.source.find(place.clone(), &op),
                     format!("`{op}` is not an operation"),
                     "unknown operation",
-                    format!("{meant}allowed: append, cas, delete, get, put"),
+                    format!("{hint}allowed: {}", Action::KINDS.join(", ")),
                 );
                 return None;
             }

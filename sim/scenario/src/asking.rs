@@ -1,10 +1,8 @@
 //! The raw tables of the `invoke` and `expect` steps.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Deserialize;
-use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
 use crate::fault_form::form;
@@ -91,11 +89,12 @@ impl<'de> Deserialize<'de> for Endings {
                 Ok(Endings(endings))
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Endings, A::Error> {
-                let found = MapAccessDeserializer::new(map);
-                let mut found: BTreeMap<String, String> = Deserialize::deserialize(found)?;
-                match (found.remove("value"), found.is_empty()) {
-                    (Some(value), true) => Ok(Endings(vec![Ending::Value(value)])),
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Endings, A::Error> {
+                let first: Option<(String, String)> = map.next_entry()?;
+                match (first, map.next_key::<String>()?) {
+                    (Some((key, value)), None) if key == "value" => {
+                        Ok(Endings(vec![Ending::Value(value)]))
+                    }
                     _ => Err(A::Error::custom(Wrong::new(
                         "invalid outcome",
                         "expected only the key `value`",
@@ -162,11 +161,25 @@ pub struct Slots(pub (u64, Option<u64>));
 
 impl<'de> Deserialize<'de> for Slots {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = match toml::Value::deserialize(deserializer)? {
-            toml::Value::String(text) => text,
-            other => other.to_string(),
-        };
-        Self::parse(&text).map_err(D::Error::custom)
+        struct Reader;
+
+        impl Visitor<'_> for Reader {
+            type Value = Slots;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a range of slot counts such as \"0..3\" or \"20..all\"")
+            }
+
+            fn visit_str<E: Error>(self, text: &str) -> Result<Slots, E> {
+                Slots::parse(text).map_err(E::custom)
+            }
+
+            fn visit_i64<E: Error>(self, value: i64) -> Result<Slots, E> {
+                self.visit_str(&value.to_string())
+            }
+        }
+
+        deserializer.deserialize_any(Reader)
     }
 }
 

@@ -10,7 +10,7 @@ use crate::form::{Core, FileForm, Maybe};
 use crate::lint;
 use crate::model::{Scenario, Verb, is_unlimited};
 use crate::overrides;
-use crate::problem::{Problem, Source};
+use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::Select;
 use crate::steps::{Cast, Extent};
 use crate::units::{Count, Time, show};
@@ -157,7 +157,7 @@ fn checked(
         check_fault_budget(&scenario, source, &mut problems);
         check_not_vacuous(&scenario, &mut problems);
     }
-    problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
+    sort_by_position(&mut problems);
     (scenario, problems)
 }
 

@@ -64,7 +64,7 @@ impl<'de> Deserialize<'de> for Kinds {
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Kinds, A::Error> {
                 let picks = Picks::<Kinds>::deserialize(MapAccessDeserializer::new(map))?
-                    .some::<A::Error>()?;
+                    .into_options::<A::Error>()?;
                 Ok(Kinds(picks.into_iter().flat_map(|pick| pick.0).collect()))
             }
         }

@@ -159,6 +159,13 @@ pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 /// Returns the span and the value of the `extends` key.
 fn extended(text: &str) -> Option<(std::ops::Range<usize>, String)> {
+    // Most files extend nothing, and need not be parsed twice. A quoted key may contain escapes.
+    if ![KEY, r"\u", r"\U", r"\x"]
+        .iter()
+        .any(|part| text.contains(part))
+    {
+        return None;
+    }
     let (document, _) = DeTable::parse_recoverable(text);
     let value = document.get_ref().get(KEY)?;
     let name = value.get_ref().as_str()?.to_owned();

@@ -14,6 +14,7 @@ pub mod check;
 pub mod choices;
 mod constants;
 mod deaths;
+mod deserializer;
 pub mod embedded;
 pub mod fault;
 pub mod fault_form;

@@ -7,17 +7,17 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use serde::Deserialize;
 use toml::Spanned;
-use toml::de::DeTable;
+use toml::de::{DeTable, DeValue};
 
 use crate::check;
+use crate::deserializer::deserialize;
 use crate::form::FileForm;
 use crate::layers::{self, Shelf, lay, layers, write_out};
 use crate::matrix::{self, Cell};
 use crate::model::Scenario;
 use crate::names::Names;
-use crate::problem::{LoadError, Problem, Source, Warning};
+use crate::problem::{LoadError, Problem, Source, Warning, sort_by_position};
 use crate::prune;
 use crate::setting::{Override, Setting};
 use crate::spelling;
@@ -193,7 +193,7 @@ fn read(
         let mut warnings = Vec::new();
         let found = (problems.clone(), &mut warnings);
         let scenario = read_cell(&name, document.clone(), &settings, names, &source, found);
-        warnings.sort_by_key(|warning| warning.place.as_ref().map(|place| place.start));
+        sort_by_position(&mut warnings);
         match scenario {
             Ok(scenario) => Ok(Loaded {
                 file: path.into(),
@@ -229,18 +229,23 @@ fn read_cell<'i>(
     problems.extend(errors);
     warnings.extend(unmatched);
     if problems.is_empty() {
-        return match FileForm::deserialize(toml::de::Deserializer::from(document)) {
+        return match deserialize_file(document) {
             Ok(file) => check::check_with_warnings(name, file, source, warnings),
-            Err(error) => Err(vec![Problem::of_toml(&error)]),
+            Err(error) => Err(vec![error]),
         };
     }
     if prune::prune(document.get_mut(), &problems)
-        && let Ok(file) = FileForm::deserialize(toml::de::Deserializer::from(document))
+        && let Ok(file) = deserialize_file(document)
     {
         problems.extend(check::check_partly(name, file, source));
     }
-    problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
+    sort_by_position(&mut problems);
     Err(problems)
+}
+
+fn deserialize_file(document: Spanned<DeTable<'_>>) -> Result<FileForm, Problem> {
+    let span = document.span();
+    deserialize(&Spanned::new(span, DeValue::Table(document.into_inner())))
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Deserialize;
+use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
 
-use crate::value::Choice;
+use crate::value::{Choice, Picks};
 
 /// Engine-specific settings by name. Each is a word or a pick of words.
 pub type Own = BTreeMap<String, Choice<String>>;
@@ -21,11 +22,32 @@ pub struct SubjectForm {
 }
 
 /// A word, or a pick of words.
-#[derive(Deserialize)]
-#[serde(untagged, deny_unknown_fields)]
-enum Words {
-    One(String),
-    Some { pick: Vec<String> },
+struct Words(Vec<String>);
+
+impl<'de> Deserialize<'de> for Words {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Reader;
+
+        impl<'de> Visitor<'de> for Reader {
+            type Value = Words;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a word, or a pick of words")
+            }
+
+            fn visit_str<E: Error>(self, word: &str) -> Result<Words, E> {
+                Ok(Words(vec![word.to_owned()]))
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Words, A::Error> {
+                Picks::deserialize(MapAccessDeserializer::new(map))?
+                    .into_options()
+                    .map(Words)
+            }
+        }
+
+        deserializer.deserialize_any(Reader)
+    }
 }
 
 impl<'de> Deserialize<'de> for SubjectForm {
@@ -54,10 +76,7 @@ impl<'de> Deserialize<'de> for SubjectForm {
                         form.name = Some(map.next_value()?);
                         continue;
                     }
-                    let words = match map.next_value()? {
-                        Words::One(word) => vec![word],
-                        Words::Some { pick } => pick,
-                    };
+                    let Words(words) = map.next_value()?;
                     form.own.insert(key, Choice(words));
                 }
                 Ok(form)

@@ -42,6 +42,14 @@ impl Problem {
         }
     }
 
+    /// Converts the text of a deserialization error, without a span.
+    pub(super) fn from_message(message: &str) -> Self {
+        Self {
+            wrong: translate(message),
+            place: None,
+        }
+    }
+
     /// Creates a problem that concerns the whole file.
     pub fn of_file(title: impl Into<String>, help: impl Into<String>) -> Self {
         Self {
@@ -49,6 +57,11 @@ impl Problem {
             place: None,
         }
     }
+}
+
+/// Sorts problems into source order, after those that concern the whole file.
+pub(super) fn sort_by_position(problems: &mut [Problem]) {
+    problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
 }
 
 /// Converts the text of a deserialization error. This crate's errors are a [`Wrong`] on three

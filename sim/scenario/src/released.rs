@@ -141,7 +141,26 @@ pub mod scenario {
         pub use crate::verbs::{FaultForm, HealWhat, NemesisFaultForm, StepForm};
     }
     pub mod vocabulary {
-        pub use crate::vocabulary::{Bounds, Key, Kind, Measure, Table, read};
+        pub use crate::vocabulary::{Bounds, Key, Kind, Measure, Table};
+
+        use toml::Spanned;
+        use toml::de::{DeValue, ValueDeserializer};
+
+        use crate::problem::Problem;
+
+        /// Deserializes any type from a TOML value.
+        ///
+        /// # Errors
+        /// Fails if the value is not a valid `T`.
+        pub fn read<T: for<'de> serde::Deserialize<'de>>(
+            value: &Spanned<DeValue<'_>>,
+        ) -> Result<T, Problem> {
+            T::deserialize(ValueDeserializer::from(value.clone())).map_err(|error| {
+                let mut problem = Problem::of_toml(&error);
+                problem.place.get_or_insert(value.span());
+                problem
+            })
+        }
     }
     pub mod words {
         pub use crate::words::{DISTRIBUTION, FILE, PICK, SHAPES, STEP};

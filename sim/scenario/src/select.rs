@@ -9,7 +9,7 @@ use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
 use crate::units::{Count, Wrong};
-use crate::value::{Ranged, nearest};
+use crate::value::{Picks, Ranged, suggest};
 
 /// The maximum number of clients.
 pub const CLIENTS_MAX: u16 = 64;
@@ -78,11 +78,10 @@ pub const ROLES_OF_SIDES: &[&str] = &[
 ];
 
 fn unknown(text: &str) -> Wrong {
-    let meant = nearest(text, ROLES.iter().copied())
-        .map_or(String::new(), |name| format!("did you mean `{name}`? "));
+    let hint = suggest(text, ROLES.iter().copied());
     let roles: Vec<String> = ROLES.iter().map(|role| format!("\"{role}\"")).collect();
     let help = format!(
-        "{meant}write {}, \"r2\", a list of names, or a number such as 2 or \"1..all\"",
+        "{hint}write {}, \"r2\", a list of names, or a number such as 2 or \"1..all\"",
         roles.join(", ")
     );
     let title = format!("`{text}` is not a selection of replicas");
@@ -217,21 +216,9 @@ impl<'de> Deserialize<'de> for Select {
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Select, A::Error> {
-                #[derive(serde::Deserialize)]
-                #[serde(deny_unknown_fields)]
-                struct Picks {
-                    pick: Vec<Select>,
-                }
-                let picks = Picks::deserialize(MapAccessDeserializer::new(map))?;
-                if picks.pick.is_empty() {
-                    Err(A::Error::custom(Wrong::new(
-                        "nothing to pick from",
-                        "an empty list",
-                        "write { pick = [\"leader\", 1] }",
-                    )))
-                } else {
-                    Ok(Select::Pick(picks.pick))
-                }
+                Picks::deserialize(MapAccessDeserializer::new(map))?
+                    .into_options()
+                    .map(Select::Pick)
             }
         }
 

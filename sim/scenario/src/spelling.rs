@@ -11,15 +11,16 @@ use toml::de::{DeTable, DeValue};
 
 use crate::asking::{Endings, Slots};
 use crate::choices::loose::Loose;
+use crate::deserializer::{deserialize, integer};
 use crate::fault_form::Parted;
 use crate::form::Core;
 use crate::kinds::{ANY, Kinds};
 use crate::names::{Names, Naming};
 use crate::overrides::Party;
-use crate::problem::{Problem, Source};
+use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
-use crate::value::{Choice, Shape, nearest};
-use crate::vocabulary::{Key, Kind, Table, read};
+use crate::value::{Choice, Shape, did_you_mean, suggest};
+use crate::vocabulary::{Key, Kind, Table};
 use crate::words::{DISTRIBUTION, FILE, PICK, TIME};
 
 /// Returns the errors in the individual keys and values of a document, in source order.
@@ -54,7 +55,7 @@ pub(super) fn check_with_warnings(
     };
     speller.walk(document, &FILE, None);
     let mut problems = speller.problems;
-    problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
+    sort_by_position(&mut problems);
     (problems, speller.warnings)
 }
 
@@ -208,7 +209,7 @@ impl Speller<'_> {
                 self.word(name, value, words);
             }
             Kind::Sequence(words) => {
-                if read::<Vec<String>>(value).is_ok_and(|found| found == words) {
+                if deserialize::<Vec<String>>(value).is_ok_and(|found| found == words) {
                     return;
                 }
                 let words: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
@@ -247,7 +248,7 @@ impl Speller<'_> {
                 }
             }
             Kind::Whole => {
-                if whole(value.get_ref()).is_none() {
+                if integer(value.get_ref()).is_none() {
                     let help = "write it without a fraction, a unit or quotes: 3";
                     self.wrong(value.span(), "expected an integer", "not an integer", help);
                 }
@@ -270,11 +271,10 @@ impl Speller<'_> {
                 self.value_of(name, value, Kind::Words(setting.values));
             } else {
                 let names = known.iter().map(|setting| setting.name);
-                let meant = nearest(name, names.clone())
-                    .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+                let hint = suggest(name, names.clone());
                 let names: Vec<&str> = ["name"].into_iter().chain(names).collect();
                 let help = format!(
-                    "{meant}allowed: {}; settings common to all engines belong in [engine]",
+                    "{hint}allowed: {}; settings common to all engines belong in [engine]",
                     names.join(", ")
                 );
                 let title = format!("unknown key `{name}`");
@@ -284,7 +284,7 @@ impl Speller<'_> {
     }
 
     fn reads<T: for<'de> serde::Deserialize<'de>>(&mut self, value: &Spanned<DeValue<'_>>) {
-        self.problems.extend(read::<T>(value).err());
+        self.problems.extend(deserialize::<T>(value).err());
     }
 
     fn wrong(
@@ -313,13 +313,12 @@ impl Speller<'_> {
         if words.contains(&text) {
             return;
         }
-        let meant = nearest(text, words.iter().copied())
-            .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+        let hint = suggest(text, words.iter().copied());
         self.wrong(
             value.span(),
             format!("`{text}` is not a valid value for `{name}`"),
             "unknown value",
-            format!("{meant}write one of {allowed}"),
+            format!("{hint}write one of {allowed}"),
         );
     }
 
@@ -404,13 +403,12 @@ impl Speller<'_> {
         if known.is_empty() || known.iter().chain(library).any(|known| fits(known)) {
             return None;
         }
-        let meant = nearest(prefix, known.iter().copied())
-            .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+        let hint = suggest(prefix, known.iter().copied());
         Some(Problem::at(
             place,
             format!("no file of this engine starts with `{prefix}`"),
             "matches nothing",
-            format!("{meant}its file names start with {}", known.join(", ")),
+            format!("{hint}its file names start with {}", known.join(", ")),
         ))
     }
 
@@ -425,7 +423,7 @@ impl Speller<'_> {
                     (i128::from(low), i128::from(high), (first, last))
                 }
             },
-            _ => match whole(value.get_ref()) {
+            _ => match integer(value.get_ref()) {
                 None => return,
                 Some(number) => (number, number, (number.to_string(), number.to_string())),
             },
@@ -484,8 +482,7 @@ impl Speller<'_> {
             return None;
         }
         known.sort_unstable();
-        let meant = nearest(name, known.iter().copied())
-            .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+        let hint = suggest(name, known.iter().copied());
         let all = match naming {
             Naming::Bug => "`synod bugs list` lists all bugs".to_owned(),
             _ => format!("known: {}", known.join(", ")),
@@ -494,7 +491,7 @@ impl Speller<'_> {
             place.clone(),
             format!("`{name}` is not {}", naming.what()),
             "unknown name",
-            format!("{meant}{all}"),
+            format!("{hint}{all}"),
         ))
     }
 }
@@ -502,7 +499,7 @@ impl Speller<'_> {
 /// Warns about a probability without a unit: the author of `0.5` may have meant 50%.
 fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
     let text = value.get_ref().as_str().map(str::to_owned);
-    let text = text.or_else(|| whole(value.get_ref()).map(|number| number.to_string()))?;
+    let text = text.or_else(|| integer(value.get_ref()).map(|number| number.to_string()))?;
     let mut ends = text
         .split("..")
         .map(|end| end.trim_start_matches('=').trim());
@@ -516,17 +513,9 @@ fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
     ))
 }
 
-/// Returns the value if it is an integer.
-fn whole(value: &DeValue<'_>) -> Option<i128> {
-    let number = value.as_integer()?;
-    i128::from_str_radix(number.as_str(), number.radix()).ok()
-}
-
 fn unknown(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem {
     let text = name.get_ref();
-    let meant = known
-        .meant(text)
-        .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+    let hint = did_you_mean(known.meant(text));
     let keys = known.names(false).join(", ");
     let allowed = if known.verbs {
         format!(
@@ -540,6 +529,6 @@ fn unknown(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem 
         name.span(),
         format!("unknown key `{text}`"),
         format!("not {}", known.what),
-        format!("{meant}{allowed}"),
+        format!("{hint}{allowed}"),
     )
 }

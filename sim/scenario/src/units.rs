@@ -146,54 +146,12 @@ unit!(
 /// # Errors
 /// Fails if the number or suffix is invalid, or if the value is fractional or out of range.
 pub fn parse<U: Unit>(text: &str) -> Result<i64, Wrong> {
-    let value = i64::try_from(parse_unbounded::<U>(text)?).map_err(|_| not_whole::<U>(text))?;
-    within::<U>(value)
+    Grammar::of::<U>().parse(text)
 }
 
 /// As [`parse`], without the bounds that scenarios put on the unit.
 pub fn parse_unbounded<U: Unit>(text: &str) -> Result<i128, Wrong> {
-    let is_numeric = |c: char| c.is_ascii_digit() || c == '_' || c == '.';
-    let trimmed = text.trim();
-    let (sign, mut rest) = match trimmed.as_bytes().first() {
-        Some(b'-') => (-1, &trimmed[1..]),
-        Some(b'+') => (1, &trimmed[1..]),
-        _ => (1, trimmed),
-    };
-    let mut total: i128 = 0;
-    loop {
-        let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
-        let number = number.replace('_', "");
-        if number.is_empty() {
-            return Err(Wrong::new(
-                format!("`{text}` is not {}", U::WHAT),
-                "no number here",
-                format!("write {}", U::EXAMPLE),
-            ));
-        }
-        let next_term = tail.find(|c: char| c.is_ascii_digit());
-        let (suffix, tail) = tail.split_at(next_term.filter(|_| U::COMPOUND).unwrap_or(tail.len()));
-        let suffix = match suffix.trim() {
-            "" => U::IMPLIED_SUFFIX,
-            written => written,
-        };
-        let Some((_, scale)) = U::SUFFIXES.iter().find(|(name, _)| *name == suffix) else {
-            return Err(wrong_unit::<U>(trimmed, suffix));
-        };
-        let sum = scaled(&number, *scale).and_then(|term| total.checked_add(term));
-        total = sum.ok_or_else(|| not_whole::<U>(text))?;
-        if tail.is_empty() {
-            return Ok(sign * total);
-        }
-        rest = tail;
-    }
-}
-
-fn not_whole<U: Unit>(text: &str) -> Wrong {
-    Wrong::new(
-        format!("`{text}` cannot be represented exactly"),
-        "not a whole number of the smallest unit, or too large",
-        format!("write {}", U::EXAMPLE),
-    )
+    Grammar::of::<U>().parse_unbounded(text)
 }
 
 /// Returns `value` if it is within the unit's bounds.
@@ -201,43 +159,161 @@ fn not_whole<U: Unit>(text: &str) -> Wrong {
 /// # Errors
 /// Fails with a message that gives the bounds.
 pub fn within<U: Unit>(value: i64) -> Result<i64, Wrong> {
-    if (U::MIN..=U::MAX).contains(&value) {
-        return Ok(value);
-    }
-    let bounds = format!(
-        "{} must be between {} and {}",
-        U::WHAT,
-        show::<U>(U::MIN),
-        show::<U>(U::MAX)
-    );
-    Err(Wrong::new(
-        format!("{} is out of bounds", show::<U>(value)),
-        "out of bounds",
-        bounds,
-    ))
+    Grammar::of::<U>().check_bounds(value)
 }
 
-fn wrong_unit<U: Unit>(text: &str, suffix: &str) -> Wrong {
-    let units: Vec<&str> = U::SUFFIXES
-        .iter()
-        .map(|(name, _)| *name)
-        .filter(|name| !name.is_empty())
-        .collect();
-    let label = match (units.is_empty(), suffix.is_empty()) {
-        (true, _) => format!("unexpected `{suffix}`: {} has no unit", U::WHAT),
-        (false, true) => format!("{} needs a unit", U::WHAT),
-        (false, false) => format!("`{suffix}` is not a unit of {}", U::WHAT),
-    };
-    let units = if units.is_empty() {
-        String::new()
-    } else {
-        format!("units: {}; ", units.join(", "))
-    };
-    Wrong::new(
-        format!("wrong unit in `{text}`"),
-        label,
-        format!("{units}write {}", U::EXAMPLE),
-    )
+/// Formats a quantity as an integer with one suffix. [`parse`] reads it back exactly.
+#[must_use]
+pub fn show<U: Unit>(value: i64) -> String {
+    Grammar::of::<U>().format_integer(value)
+}
+
+/// Formats a quantity as a decimal in the largest unit that does not exceed it, such as `265.7ms`.
+/// [`parse`] reads it back exactly.
+#[must_use]
+pub fn tell<U: Unit>(value: i64) -> String {
+    Grammar::of::<U>().format_decimal(value)
+}
+
+/// The constants of a [`Unit`] as a value, so that parsing and formatting are compiled only once.
+struct Grammar {
+    noun: &'static str,
+    example: &'static str,
+    suffixes: &'static [(&'static str, i64)],
+    min: i64,
+    max: i64,
+    implied_suffix: &'static str,
+    is_compound: bool,
+}
+
+impl Grammar {
+    const fn of<U: Unit>() -> Self {
+        Self {
+            noun: U::WHAT,
+            example: U::EXAMPLE,
+            suffixes: U::SUFFIXES,
+            min: U::MIN,
+            max: U::MAX,
+            implied_suffix: U::IMPLIED_SUFFIX,
+            is_compound: U::COMPOUND,
+        }
+    }
+
+    fn parse(&self, text: &str) -> Result<i64, Wrong> {
+        let value = i64::try_from(self.parse_unbounded(text)?).map_err(|_| self.inexact(text))?;
+        self.check_bounds(value)
+    }
+
+    fn parse_unbounded(&self, text: &str) -> Result<i128, Wrong> {
+        let is_numeric = |c: char| c.is_ascii_digit() || c == '_' || c == '.';
+        let trimmed = text.trim();
+        let (sign, mut rest) = match trimmed.as_bytes().first() {
+            Some(b'-') => (-1, &trimmed[1..]),
+            Some(b'+') => (1, &trimmed[1..]),
+            _ => (1, trimmed),
+        };
+        let mut total: i128 = 0;
+        loop {
+            let (number, tail) = rest.split_at(rest.find(|c| !is_numeric(c)).unwrap_or(rest.len()));
+            let number = number.replace('_', "");
+            if number.is_empty() {
+                return Err(Wrong::new(
+                    format!("`{text}` is not {}", self.noun),
+                    "no number here",
+                    format!("write {}", self.example),
+                ));
+            }
+            let next_term = tail.find(|c: char| c.is_ascii_digit());
+            let (suffix, tail) =
+                tail.split_at(next_term.filter(|_| self.is_compound).unwrap_or(tail.len()));
+            let suffix = match suffix.trim() {
+                "" => self.implied_suffix,
+                written => written,
+            };
+            let Some((_, scale)) = self.suffixes.iter().find(|(name, _)| *name == suffix) else {
+                return Err(self.wrong_unit(trimmed, suffix));
+            };
+            let sum = scaled(&number, *scale).and_then(|term| total.checked_add(term));
+            total = sum.ok_or_else(|| self.inexact(text))?;
+            if tail.is_empty() {
+                return Ok(sign * total);
+            }
+            rest = tail;
+        }
+    }
+
+    fn check_bounds(&self, value: i64) -> Result<i64, Wrong> {
+        if (self.min..=self.max).contains(&value) {
+            return Ok(value);
+        }
+        let bounds = format!(
+            "{} must be between {} and {}",
+            self.noun,
+            self.format_integer(self.min),
+            self.format_integer(self.max)
+        );
+        Err(Wrong::new(
+            format!("{} is out of bounds", self.format_integer(value)),
+            "out of bounds",
+            bounds,
+        ))
+    }
+
+    fn format_integer(&self, value: i64) -> String {
+        let (suffix, scale) = self
+            .suffixes
+            .iter()
+            .find(|(_, scale)| value % scale == 0)
+            .unwrap_or(&("", 1));
+        format!("{}{suffix}", value / scale)
+    }
+
+    fn format_decimal(&self, value: i64) -> String {
+        let fits = |(_, scale): &&(&str, i64)| value.abs() >= *scale;
+        let Some((suffix, scale)) = self.suffixes.iter().find(fits) else {
+            return self.format_integer(value);
+        };
+        let digits = scale.ilog10() as usize;
+        if value % scale == 0 || 10i64.pow(scale.ilog10()) != *scale {
+            return self.format_integer(value);
+        }
+        let sign = if value < 0 { "-" } else { "" };
+        let (whole, part) = (value.abs() / scale, value.abs() % scale);
+        let part = format!("{part:0digits$}");
+        format!("{sign}{whole}.{}{suffix}", part.trim_end_matches('0'))
+    }
+
+    fn inexact(&self, text: &str) -> Wrong {
+        Wrong::new(
+            format!("`{text}` cannot be represented exactly"),
+            "not a whole number of the smallest unit, or too large",
+            format!("write {}", self.example),
+        )
+    }
+
+    fn wrong_unit(&self, text: &str, suffix: &str) -> Wrong {
+        let units: Vec<&str> = self
+            .suffixes
+            .iter()
+            .map(|(name, _)| *name)
+            .filter(|name| !name.is_empty())
+            .collect();
+        let label = match (units.is_empty(), suffix.is_empty()) {
+            (true, _) => format!("unexpected `{suffix}`: {} has no unit", self.noun),
+            (false, true) => format!("{} needs a unit", self.noun),
+            (false, false) => format!("`{suffix}` is not a unit of {}", self.noun),
+        };
+        let units = if units.is_empty() {
+            String::new()
+        } else {
+            format!("units: {}; ", units.join(", "))
+        };
+        Wrong::new(
+            format!("wrong unit in `{text}`"),
+            label,
+            format!("{units}write {}", self.example),
+        )
+    }
 }
 
 /// Multiplies a decimal number by `scale`. Returns `None` unless the product is an integer.
@@ -264,34 +340,6 @@ fn scaled(number: &str, scale: i64) -> Option<i128> {
     } else {
         None
     }
-}
-
-/// Formats a quantity as an integer with one suffix. [`parse`] reads it back exactly.
-#[must_use]
-pub fn show<U: Unit>(value: i64) -> String {
-    let (suffix, scale) = U::SUFFIXES
-        .iter()
-        .find(|(_, scale)| value % scale == 0)
-        .unwrap_or(&("", 1));
-    format!("{}{suffix}", value / scale)
-}
-
-/// Formats a quantity as a decimal in the largest unit that does not exceed it, such as `265.7ms`.
-/// [`parse`] reads it back exactly.
-#[must_use]
-pub fn tell<U: Unit>(value: i64) -> String {
-    let fits = |(_, scale): &&(&str, i64)| value.abs() >= *scale;
-    let Some((suffix, scale)) = U::SUFFIXES.iter().find(fits) else {
-        return show::<U>(value);
-    };
-    let digits = scale.ilog10() as usize;
-    if value % scale == 0 || 10i64.pow(scale.ilog10()) != *scale {
-        return show::<U>(value);
-    }
-    let sign = if value < 0 { "-" } else { "" };
-    let (whole, part) = (value.abs() / scale, value.abs() % scale);
-    let part = format!("{part:0digits$}");
-    format!("{sign}{whole}.{}{suffix}", part.trim_end_matches('0'))
 }
 
 #[cfg(test)]

@@ -117,7 +117,7 @@ pub(super) struct Picks<T> {
 }
 
 impl<T> Picks<T> {
-    pub(super) fn some<E: Error>(self) -> Result<Vec<T>, E> {
+    pub(super) fn into_options<E: Error>(self) -> Result<Vec<T>, E> {
         if self.pick.is_empty() {
             Err(E::custom(Wrong::new(
                 "`pick` has no options",
@@ -156,7 +156,7 @@ impl<'de, U: Unit> Deserialize<'de> for Ranged<U> {
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
                 let picks = Picks::<Ranged<U>>::deserialize(MapAccessDeserializer::new(map))?
-                    .some::<A::Error>()?;
+                    .into_options::<A::Error>()?;
                 Ok(Ranged {
                     options: picks.into_iter().flat_map(|pick| pick.options).collect(),
                     unit: PhantomData,
@@ -184,14 +184,17 @@ pub trait Word: Clone + 'static {
             return Ok(word.clone());
         }
         let names: Vec<&str> = Self::WORDS.iter().map(|(name, _)| *name).collect();
-        let meant = nearest(text, names.iter().copied())
-            .map_or(String::new(), |name| format!("did you mean `{name}`? "));
-        Err(Wrong::new(
-            format!("`{text}` is not {}", Self::WHAT),
-            "unknown",
-            format!("{meant}allowed: {}", names.join(", ")),
-        ))
+        Err(unknown_word(text, Self::WHAT, &names))
     }
+}
+
+fn unknown_word(text: &str, noun: &str, names: &[&str]) -> Wrong {
+    let hint = suggest(text, names.iter().copied());
+    Wrong::new(
+        format!("`{text}` is not {noun}"),
+        "unknown value",
+        format!("{hint}allowed: {}", names.join(", ")),
+    )
 }
 
 /// Returns the keyword of a value, or an empty string if it has none.
@@ -203,12 +206,26 @@ pub fn name<T: Word + PartialEq>(word: T) -> &'static str {
 
 /// Returns the name that is closest to `text` by edit distance, if any is close enough to suggest.
 #[must_use]
-pub fn nearest<'a>(text: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    names
-        .map(|name| (strsim::damerau_levenshtein(text, name), name))
-        .filter(|(distance, name)| *distance <= 1 + name.len().min(text.len()) / 4)
-        .min()
-        .map(|(_, name)| name)
+pub fn nearest<'a>(text: &str, mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    // Compiled once, and not for each caller's iterator type.
+    fn search<'a>(text: &str, names: &mut dyn Iterator<Item = &'a str>) -> Option<&'a str> {
+        names
+            .map(|name| (strsim::damerau_levenshtein(text, name), name))
+            .filter(|(distance, name)| *distance <= 1 + name.len().min(text.len()) / 4)
+            .min()
+            .map(|(_, name)| name)
+    }
+    search(text, &mut names)
+}
+
+/// Returns the start of a help line that suggests the name closest to `text`, or an empty string.
+pub(super) fn suggest<'a>(text: &str, names: impl Iterator<Item = &'a str>) -> String {
+    did_you_mean(nearest(text, names))
+}
+
+/// Returns the start of a help line that suggests `name`, or an empty string.
+pub(super) fn did_you_mean(name: Option<&str>) -> String {
+    name.map_or(String::new(), |name| format!("did you mean `{name}`? "))
 }
 
 impl Word for Keep {
@@ -325,7 +342,7 @@ impl<'de, T: Word> Deserialize<'de> for Choice<T> {
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Self::Value, A::Error> {
                 let picks = Picks::<Choice<T>>::deserialize(MapAccessDeserializer::new(map))?
-                    .some::<A::Error>()?;
+                    .into_options::<A::Error>()?;
                 Ok(Choice(picks.into_iter().flat_map(|pick| pick.0).collect()))
             }
         }

@@ -1,9 +1,9 @@
 //! What a scenario's tables, keys and values are made of; `words` has them all.
 
-use serde::Deserialize;
 use toml::Spanned;
-use toml::de::{DeValue, ValueDeserializer};
+use toml::de::DeValue;
 
+use crate::deserializer::deserialize;
 use crate::names::Naming;
 use crate::problem::Problem;
 use crate::units::{Rate, Time, Unit, show};
@@ -79,7 +79,7 @@ impl Measure {
             bare: U::BARE,
             suffixes: U::SUFFIXES,
             signed: U::MIN < 0,
-            read: |value| read::<Ranged<U>>(value).map(|drawn| (drawn.min(), drawn.max())),
+            read: |value| deserialize::<Ranged<U>>(value).map(|drawn| (drawn.min(), drawn.max())),
             show: show::<U>,
         }
     }
@@ -93,20 +93,6 @@ impl Measure {
     pub(super) fn is_duration(&self) -> bool {
         self.suffixes == Time::SUFFIXES
     }
-}
-
-/// Reads a value as the form of its key does.
-///
-/// # Errors
-/// It is none.
-pub fn read<T: for<'de> Deserialize<'de>>(value: &Spanned<DeValue<'_>>) -> Result<T, Problem> {
-    T::deserialize(ValueDeserializer::from(value.clone())).map_err(|error| {
-        let problem = Problem::of_toml(&error);
-        Problem {
-            place: problem.place.or(Some(value.span())),
-            ..problem
-        }
-    })
 }
 
 /// What a key holds.
