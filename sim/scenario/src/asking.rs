@@ -8,7 +8,7 @@ use serde::de::{Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use crate::fault_form::form;
 use crate::select::{Replica, Select};
 use crate::units::{Count, Time, Wrong};
-use crate::value::Ranged;
+use crate::value::{Ranged, Word};
 
 form!(
     /// The table of `invoke`.
@@ -51,6 +51,17 @@ pub enum Ending {
     Mismatch,
 }
 
+impl Word for Ending {
+    const WHAT: &'static str = "an outcome";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        ("ok", Self::Ok),
+        ("timeout", Self::Timeout),
+        ("refused", Self::Refused),
+        ("mismatch", Self::Mismatch),
+        ("absent", Self::Absent),
+    ];
+}
+
 /// The allowed outcomes of an operation. An empty list allows any.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Endings(pub Vec<Ending>);
@@ -70,15 +81,10 @@ impl<'de> Deserialize<'de> for Endings {
             }
 
             fn visit_str<E: Error>(self, text: &str) -> Result<Endings, E> {
-                let ending = match text {
-                    "ok" => Ending::Ok,
-                    "absent" => Ending::Absent,
-                    "timeout" => Ending::Timeout,
-                    "refused" => Ending::Refused,
-                    "mismatch" => Ending::Mismatch,
-                    _ => return Err(E::invalid_value(serde::de::Unexpected::Str(text), &self)),
-                };
-                Ok(Endings(vec![ending]))
+                match Ending::named(text) {
+                    Ok(ending) => Ok(Endings(vec![ending])),
+                    Err(_) => Err(E::invalid_value(serde::de::Unexpected::Str(text), &self)),
+                }
             }
 
             fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Endings, A::Error> {

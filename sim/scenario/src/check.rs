@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use synod_adapter::ids::FaultNumber;
 use toml::Spanned;
 
+use crate::constants::DEFAULT_REPLICAS;
 use crate::form::{Core, FileForm, Maybe};
 use crate::lint;
 use crate::model::{Scenario, Verb, is_unlimited};
@@ -69,7 +70,9 @@ fn checked(
         .cluster
         .replicas
         .as_ref()
-        .map_or(Ranged::fixed(3), |replicas| replicas.get_ref().clone());
+        .map_or(Ranged::fixed(DEFAULT_REPLICAS), |replicas| {
+            replicas.get_ref().clone()
+        });
     check_title_and_why(&file, &mut problems);
     check_intervals(&file, &mut problems);
     check_length(&file, &mut problems);
@@ -491,7 +494,7 @@ fn check_not_vacuous(scenario: &Scenario, problems: &mut Vec<Problem>) {
     if !has_workload && !has_invoke && scenario.repro.is_none() {
         problems.push(Problem::of_file(
             "the scenario has no client operations",
-            "add a [workload], or a [[step]] with `invoke`: a run without operations checks nothing",
+            "add a [workload] or an `invoke` step: a run without operations checks nothing",
         ));
     }
     if let (Some(least), None) = (&scenario.checks.at_least, &scenario.checks.fails) {

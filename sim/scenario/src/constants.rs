@@ -3,5 +3,7 @@
 /// A segment's size is a multiple of this many bytes: the largest block that a disk writes
 /// atomically.
 pub const SEGMENT_UNIT: i64 = 4 << 10;
+/// The default number of replicas.
+pub const DEFAULT_REPLICAS: i64 = 3;
 /// The default limit on the events of a run.
 pub const EVENTS: i64 = 5_000_000;

@@ -18,7 +18,8 @@ pub fn include(selected: &[String], kind: impl FnOnce() -> Option<&'static str>)
     selected.is_empty() || kind().is_some_and(|kind| selected.iter().any(|name| name == kind))
 }
 
-/// The options of a pick of message kinds. Each option is a list of kinds; `"any"` is the empty list.
+/// The options of a pick of message kinds. Each option is a list of kinds, which is empty for
+/// `"any"`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Kinds(pub Vec<Vec<String>>);
 

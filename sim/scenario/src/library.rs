@@ -164,9 +164,7 @@ impl Library {
             })
         });
         let hint = if embedded::files().iter().any(|(own, _)| *own == name) {
-            format!(
-                "it is a built-in scenario, but the folder {FOLDER}/ replaces the built-in library; "
-            )
+            format!("it is built in, but the folder {FOLDER}/ replaces the built-in library;  ")
         } else {
             near.map_or(String::new(), |near| format!("did you mean `{near}`? "))
         };

@@ -84,20 +84,18 @@ const fn scramble(mut word: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use std::sync::LazyLock;
 
-    fn mix() -> Mix {
-        Mix::of(
-            &Library::open(None, &crate::test_names::names()).unwrap(),
-            &[],
-        )
-        .unwrap()
-    }
+    use super::*;
+    use crate::test_names::names;
+
+    static SUITE: LazyLock<Mix> =
+        LazyLock::new(|| Mix::of(&Library::open(None, &names()).unwrap(), &[]).unwrap());
 
     #[test]
     fn negative_and_regression_scenarios_are_excluded() {
         assert!(
-            mix()
+            SUITE
                 .scenarios()
                 .iter()
                 .all(|scenario| !scenario.name.starts_with("negative/")
@@ -107,7 +105,7 @@ mod tests {
 
     #[test]
     fn adding_a_scenario_reassigns_only_its_own_seeds() {
-        let all = mix();
+        let all = &*SUITE;
         let mut fewer = all.clone();
         let gone = fewer.scenarios.remove(3).name;
         let mut taken = 0;
@@ -124,7 +122,7 @@ mod tests {
 
     #[test]
     fn seeds_are_distributed_by_weight() {
-        let mix = mix();
+        let mix = &*SUITE;
         let total: u64 = mix
             .scenarios()
             .iter()

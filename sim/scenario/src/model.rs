@@ -5,6 +5,7 @@ use synod_adapter::ids::{Client, FaultNumber, Node};
 use crate::asking::{Ending, Slots};
 use crate::choices::Strategy;
 use crate::choices::overrides::Override;
+use crate::constants::DEFAULT_REPLICAS;
 use crate::fault::DamageBudget;
 use crate::form::{
     ChecksForm, ClockForm, ClusterForm, DiskForm, EndForm, EngineForm, HealForm, Maybe,
@@ -82,7 +83,9 @@ impl Scenario {
         self.cluster
             .replicas
             .as_ref()
-            .map_or(Ranged::fixed(3), |replicas| replicas.get_ref().clone())
+            .map_or(Ranged::fixed(DEFAULT_REPLICAS), |replicas| {
+                replicas.get_ref().clone()
+            })
     }
 
     /// Returns the fault number that separates steps (below) from nemesis faults (above). It is a

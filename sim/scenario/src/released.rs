@@ -1,6 +1,7 @@
 //! This crate's items under the paths that they had in `synod_sim` 0.1.0.
 //!
-//! Released programs use these paths, so an entry is never removed. A renamed item is listed with `as`.
+//! Released programs use these paths, so an entry is never removed. A renamed item is listed
+//! with `as`.
 
 pub mod choices {
     pub use crate::choices::{
@@ -163,6 +164,6 @@ pub mod scenario {
         }
     }
     pub mod words {
-        pub use crate::words::{DISTRIBUTION, FILE, PICK, SHAPES, STEP};
+        pub use crate::keys::{DISTRIBUTION, FILE, PICK, SHAPES, STEP};
     }
 }

@@ -4,12 +4,14 @@
 use serde_json::{Value, json};
 use synod_adapter::ids::REPLICAS_MAX;
 
+use crate::asking::Ending;
+use crate::fault_form::Share;
+use crate::keys::{DISTRIBUTION, FILE};
 use crate::kinds::ANY;
 use crate::names::{Names, Naming};
 use crate::select::{ROLES, ROLES_OF_SIDES};
 use crate::units::Time;
-use crate::vocabulary::{Bounds, Key, Kind, Measure, Table};
-use crate::words::{DISTRIBUTION, FILE};
+use crate::vocabulary::{Bounds, Key, Kind, Measure, Table, keywords};
 
 /// Returns the schema. `scenarios/schema/scenario-v1.json` is a committed copy.
 #[must_use]
@@ -33,13 +35,13 @@ pub fn text(names: &Names) -> String {
     format!("{:#}\n", schema(names))
 }
 
-fn table(of: &Table, names: &Names) -> Value {
-    let properties: serde_json::Map<String, Value> = of
+fn table(table: &Table, names: &Names) -> Value {
+    let properties: serde_json::Map<String, Value> = table
         .keys
         .iter()
         .map(|key| (key.name.to_owned(), property(key, names)))
         .collect();
-    let required: Vec<&str> = of
+    let required: Vec<&str> = table
         .keys
         .iter()
         .filter(|key| key.required)
@@ -50,8 +52,8 @@ fn table(of: &Table, names: &Names) -> Value {
     if !required.is_empty() {
         schema["required"] = json!(required);
     }
-    if of.verbs {
-        schema["oneOf"] = of
+    if table.verbs {
+        schema["oneOf"] = table
             .names(true)
             .into_iter()
             .map(|verb| json!({ "required": [verb] }))
@@ -66,12 +68,34 @@ fn property(key: &Key, names: &Names) -> Value {
         (Kind::Quantity(measure), bounds) => quantity(measure, bounds),
         (other, _) => kind(other, names),
     };
-    schema["description"] = json!(key.doc);
+    schema["description"] = json!(hover_text(key));
     schema
 }
 
-fn kind(of: Kind, names: &Names) -> Value {
-    match of {
+/// Returns the text that an editor shows for a key.
+fn hover_text(key: &Key) -> String {
+    let description = key.description();
+    let mut blocks = description.paragraphs;
+    if !description.values.is_empty() {
+        blocks.push(description.values.join("\n"));
+    }
+    blocks.extend(
+        description
+            .default
+            .map(|default| format!("Default: {default}")),
+    );
+    if key.verb {
+        blocks.extend(
+            description
+                .example
+                .map(|example| format!("Example:\n\n```toml\n{example}```")),
+        );
+    }
+    blocks.join("\n\n")
+}
+
+fn kind(value_kind: Kind, names: &Names) -> Value {
+    match value_kind {
         Kind::Text => json!({ "type": "string" }),
         Kind::FilePrefix => json!({ "type": "string", "examples": files(names) }),
         Kind::Named(naming) => json!({ "enum": names.all(naming) }),
@@ -81,10 +105,10 @@ fn kind(of: Kind, names: &Names) -> Value {
         Kind::SomeNamed(naming) => {
             let known = names.all(naming);
             let or_any = [&known[..], &[ANY]].concat();
-            let one = json!({ "enum": or_any });
+            let single = json!({ "enum": or_any });
             let list = json!({ "type": "array", "minItems": 1, "items": { "enum": known } });
-            let some = json!({ "anyOf": [one, list] });
-            json!({ "anyOf": [one, list, pick(&some)] })
+            let some = json!({ "anyOf": [single, list] });
+            json!({ "anyOf": [single, list, pick(&some)] })
         }
         Kind::Subject => {
             let name = json!({ "enum": names.all(Naming::Subject) });
@@ -122,8 +146,8 @@ fn kind(of: Kind, names: &Names) -> Value {
             json!({ "anyOf": [time, shaped] })
         }
         Kind::Replicas => {
-            let one = replicas();
-            json!({ "anyOf": [one, pick(&one)] })
+            let single = replicas();
+            json!({ "anyOf": [single, pick(&single)] })
         }
         Kind::Replica => matching(&replica()),
         Kind::Slots => matching(r"[0-9]+\.\.([0-9]+|all)"),
@@ -131,7 +155,7 @@ fn kind(of: Kind, names: &Names) -> Value {
         Kind::Client => matching(CLIENT),
         Kind::Clients => list(&matching(CLIENT)),
         Kind::Parted => {
-            json!({ "anyOf": [{ "enum": ["half", "all", "none"] }, list(&matching(CLIENT))] })
+            json!({ "anyOf": [{ "enum": keywords!(Share) }, list(&matching(CLIENT))] })
         }
         Kind::Party => matching(&format!("{}|{CLIENT}", replica())),
         Kind::Core => {
@@ -142,8 +166,8 @@ fn kind(of: Kind, names: &Names) -> Value {
             ] })
         }
         Kind::Endings => {
-            let one = json!({ "anyOf": [
-                { "enum": ["ok", "timeout", "refused", "mismatch", "absent"] },
+            let single = json!({ "anyOf": [
+                { "enum": keywords!(Ending) },
                 {
                     "type": "object",
                     "additionalProperties": false,
@@ -151,7 +175,7 @@ fn kind(of: Kind, names: &Names) -> Value {
                     "properties": { "value": { "type": "string" } },
                 }
             ] });
-            json!({ "anyOf": [one, { "type": "array", "items": one }] })
+            json!({ "anyOf": [single, { "type": "array", "items": single }] })
         }
         Kind::Groups => {
             let roles = ROLES_OF_SIDES.join("|");
@@ -169,10 +193,12 @@ fn kind(of: Kind, names: &Names) -> Value {
         }
         Kind::Options => json!({ "type": "array", "minItems": 1 }),
         Kind::Matrix => json!({ "type": "object", "minProperties": 1 }),
-        Kind::Table(of) => table(of, names),
-        Kind::Tables(of) => json!({ "type": "array", "items": table(of, names) }),
-        Kind::ReplicasOr(of) => json!({ "anyOf": [replicas(), table(of, names)] }),
-        Kind::WordsOr(words, of) => json!({ "anyOf": [{ "enum": words }, table(of, names)] }),
+        Kind::Table(nested) => table(nested, names),
+        Kind::Tables(nested) => json!({ "type": "array", "items": table(nested, names) }),
+        Kind::ReplicasOr(nested) => json!({ "anyOf": [replicas(), table(nested, names)] }),
+        Kind::WordsOr(words, nested) => {
+            json!({ "anyOf": [{ "enum": words }, table(nested, names)] })
+        }
     }
 }
 
@@ -191,8 +217,8 @@ fn matching(pattern: &str) -> Value {
     json!({ "type": "string", "pattern": format!("^({pattern})$") })
 }
 
-fn list(of: &Value) -> Value {
-    json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": of })
+fn list(item: &Value) -> Value {
+    json!({ "type": "array", "minItems": 1, "uniqueItems": true, "items": item })
 }
 
 /// Returns the schema of a replica selection other than a pick.
@@ -230,14 +256,14 @@ fn whole(bounds: Option<Bounds>) -> Value {
 
 fn quantity(measure: &Measure, bounds: Option<Bounds>) -> Value {
     let text = json!({ "type": "string", "pattern": pattern(measure) });
-    let one = if measure.bare || measure.is_percentage() {
+    let single = if measure.bare || measure.is_percentage() {
         json!({ "anyOf": [whole(bounds), text] })
     } else {
         text
     };
     let help = bounds.map_or(String::new(), |bounds| format!("; {}", bounds.help));
     let comment = format!("{}: {}{help}", measure.what, measure.example);
-    json!({ "anyOf": [one, pick(&one)], "$comment": comment })
+    json!({ "anyOf": [single, pick(&single)], "$comment": comment })
 }
 
 /// Returns the pattern of a quantity or a range.
@@ -249,12 +275,12 @@ fn pattern(measure: &Measure) -> String {
         r"[0-9][0-9_]*(\.[0-9_]+)? *({}){optional} *",
         units.join("|")
     );
-    let one = if measure.is_duration() {
+    let single = if measure.is_duration() {
         format!(" *{sign}({term})+")
     } else {
         format!(" *{sign}{term}")
     };
-    format!(r"^{one}(\.\.=?{one})?$")
+    format!(r"^{single}(\.\.=?{single})?$")
 }
 
 fn pick(item: &Value) -> Value {
@@ -268,25 +294,17 @@ fn pick(item: &Value) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-    use std::path::Path;
-
     use super::*;
+    use crate::generated::assert_current;
     use crate::test_names::names;
 
     #[test]
-    fn the_committed_schema_is_this_one() {
-        let path =
-            Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/schema/scenario-v1.json");
-        let committed = std::fs::read_to_string(path).unwrap();
-        assert!(
-            committed == text(&names()),
-            "renew it: synod scenario schema > scenarios/schema/scenario-v1.json"
-        );
+    fn generated_schema_is_current() {
+        assert_current("scenarios/schema/scenario-v1.json", &text(&names()));
     }
 
     /// Asserts that the schema has every key of `value` at the same path.
-    fn covered(value: &toml::Value, schema: &Value, path: &str) {
+    fn assert_covered(value: &toml::Value, schema: &Value, path: &str) {
         match value {
             toml::Value::Table(keys) => {
                 let schemas = alternatives(schema);
@@ -303,7 +321,7 @@ mod tests {
                     });
                     assert!(found.is_some() || free, "{path}.{key} is not in the schema");
                     if let Some(found) = found {
-                        covered(inner, found, &format!("{path}.{key}"));
+                        assert_covered(inner, found, &format!("{path}.{key}"));
                     }
                 }
             }
@@ -312,7 +330,7 @@ mod tests {
                 let inner = schemas.iter().find_map(|schema| schema.get("items"));
                 assert!(inner.is_some(), "{path} is a list");
                 for item in items {
-                    covered(item, inner.unwrap(), path);
+                    assert_covered(item, inner.unwrap(), path);
                 }
             }
             _ => {}
@@ -335,66 +353,11 @@ mod tests {
     fn schema_has_every_key_of_the_built_in_scenarios() {
         let schema = schema(&names());
         for (name, text) in crate::embedded::files() {
-            covered(&toml::Value::Table(text.parse().unwrap()), &schema, name);
+            assert_covered(&toml::Value::Table(text.parse().unwrap()), &schema, name);
             assert!(
                 text.starts_with("#:schema "),
                 "{name} must start with a `#:schema` line"
             );
-        }
-    }
-
-    /// serde's own list of what it would have taken, in its message for an unknown key.
-    fn serde_keys(text: &str) -> BTreeSet<String> {
-        let error = toml::from_str::<crate::form::FileForm>(text).unwrap_err();
-        let (_, expected) = error.message().split_once("expected ").unwrap();
-        expected
-            .split('`')
-            .skip(1)
-            .step_by(2)
-            .map(str::to_owned)
-            .collect()
-    }
-
-    #[test]
-    fn the_vocabulary_is_what_serde_reads() {
-        use crate::matrix;
-        use crate::words::STEP;
-        let of = |table: &Table| {
-            table
-                .keys
-                .iter()
-                .map(|key| key.name.to_owned())
-                .collect::<BTreeSet<_>>()
-        };
-        // A matrix is gone once there is a file for each of its cells.
-        let mut left = of(&FILE);
-        assert!(left.remove(matrix::KEY));
-        assert_eq!(serde_keys("nonsense = 1"), left);
-        assert_eq!(serde_keys("[[step]]\nnonsense = 1"), of(&STEP));
-        for section in FILE.keys {
-            let Kind::Table(table) = section.kind else {
-                continue;
-            };
-            if section.name == "nemesis" {
-                continue;
-            }
-            assert_eq!(
-                serde_keys(&format!("[{}]\nnonsense = 1", section.name)),
-                of(table),
-                "{}",
-                section.name
-            );
-        }
-        for verb in STEP.keys {
-            let (Kind::Table(table) | Kind::ReplicasOr(table) | Kind::WordsOr(_, table)) =
-                verb.kind
-            else {
-                continue;
-            };
-            let toml = format!("[[step]]\n{} = {{ nonsense = 1 }}", verb.name);
-            if table.keys.len() > 1 {
-                assert_eq!(serde_keys(&toml), of(table), "{}", verb.name);
-            }
         }
     }
 }

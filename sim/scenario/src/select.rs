@@ -9,7 +9,8 @@ use synod_adapter::ids::REPLICAS_MAX;
 use synod_adapter::ids::{Client, Node};
 
 use crate::units::{Count, Wrong};
-use crate::value::{Picks, Ranged, suggest};
+use crate::value::{Picks, Ranged, Word, suggest};
+use crate::vocabulary::keywords;
 
 /// The maximum number of clients.
 pub const CLIENTS_MAX: u16 = 64;
@@ -50,20 +51,25 @@ pub enum Select {
     Pick(Vec<Select>),
 }
 
+impl Word for Select {
+    const WHAT: &'static str = "a selection of replicas";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        ("all", Self::All),
+        ("any", Self::Any),
+        ("leader", Self::Leader),
+        ("others", Self::Others),
+        ("follower", Self::Follower),
+        ("minority", Self::Minority),
+        ("majority", Self::Majority),
+        ("core", Self::Core),
+        ("acknowledgers", Self::Acknowledgers),
+        ("laggards", Self::Laggards),
+        ("last-holder", Self::LastHolder),
+    ];
+}
+
 /// The words that select replicas.
-pub const ROLES: &[&str] = &[
-    "all",
-    "any",
-    "leader",
-    "others",
-    "follower",
-    "minority",
-    "majority",
-    "core",
-    "acknowledgers",
-    "laggards",
-    "last-holder",
-];
+pub const ROLES: &[&str] = keywords!(Select);
 
 /// The words of [`ROLES`] that are allowed on a side of a partition.
 pub const ROLES_OF_SIDES: &[&str] = &[
@@ -121,19 +127,8 @@ impl Select {
     /// # Errors
     /// Fails if `text` is none of these.
     pub fn parse(text: &str) -> Result<Self, Wrong> {
-        match text {
-            "all" => return Ok(Self::All),
-            "any" => return Ok(Self::Any),
-            "leader" => return Ok(Self::Leader),
-            "others" => return Ok(Self::Others),
-            "follower" => return Ok(Self::Follower),
-            "minority" => return Ok(Self::Minority),
-            "majority" => return Ok(Self::Majority),
-            "core" => return Ok(Self::Core),
-            "acknowledgers" => return Ok(Self::Acknowledgers),
-            "laggards" => return Ok(Self::Laggards),
-            "last-holder" => return Ok(Self::LastHolder),
-            _ => {}
+        if let Some((_, role)) = Self::WORDS.iter().find(|(name, _)| *name == text) {
+            return Ok(role.clone());
         }
         if let Some(node) = node(text) {
             return Ok(Self::Nodes(vec![node]));
@@ -160,7 +155,8 @@ impl Select {
                     format!("`{name}` is not the name of a replica"),
                     "a list may contain only names",
                     format!(
-                        "replicas are named r1 to r{REPLICAS_MAX}; write a role without brackets: \"leader\""
+                        "replicas are named r1 to r{REPLICAS_MAX}; write a role without \
+                         brackets: \"leader\""
                     ),
                 )
             })?;
@@ -242,17 +238,11 @@ impl<'de> Deserialize<'de> for Member {
             return Ok(Self::Client(client));
         }
         match Select::parse(&text) {
-            Ok(
-                select @ (Select::Leader
-                | Select::Others
-                | Select::Follower
-                | Select::Core
-                | Select::Acknowledgers
-                | Select::Laggards
-                | Select::LastHolder
-                | Select::Nodes(_)
-                | Select::All),
-            ) => Ok(Self::Replicas(select)),
+            Ok(select)
+                if matches!(select, Select::Nodes(_)) || ROLES_OF_SIDES.contains(&&*text) =>
+            {
+                Ok(Self::Replicas(select))
+            }
             _ => Err(D::Error::custom(Wrong::new(
                 format!("`{text}` cannot be a member of a partition side"),
                 "invalid member",

@@ -14,6 +14,7 @@ use crate::choices::loose::Loose;
 use crate::deserializer::{deserialize, integer};
 use crate::fault_form::Parted;
 use crate::form::Core;
+use crate::keys::{DISTRIBUTION, FILE, PICK, TIME};
 use crate::kinds::{ANY, Kinds};
 use crate::names::{Names, Naming};
 use crate::overrides::Party;
@@ -21,7 +22,6 @@ use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
 use crate::value::{Choice, Shape, did_you_mean, suggest};
 use crate::vocabulary::{Key, Kind, Table};
-use crate::words::{DISTRIBUTION, FILE, PICK, TIME};
 
 /// Returns the errors in the individual keys and values of a document, in source order.
 #[must_use]
@@ -91,7 +91,7 @@ impl Speller<'_> {
             .filter(|key| key.required && !table.contains_key(key.name))
         {
             let title = format!("the key `{}` is missing", key.name);
-            let help = format!("add `{} = ..`. {}", key.name, key.doc);
+            let help = format!("add `{} = ..`. {}", key.name, key.description().summary());
             self.problems.push(match place {
                 Some(place) => Problem::at(
                     place.clone(),
@@ -261,7 +261,7 @@ impl Speller<'_> {
     fn own(&mut self, own: &DeTable<'_>) {
         for (key, value) in own {
             let name = key.get_ref();
-            // A `--set` argument applies to every file of a sweep, even one that names another system.
+            // A `--set` argument applies to all files of a sweep, even those of other systems.
             let is_set = self.source.is_set(&key.span());
             let subject = self.subject.as_deref().filter(|_| !is_set);
             let known: Vec<_> = self.names.own(subject).collect();

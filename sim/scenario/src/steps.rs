@@ -10,12 +10,12 @@ use toml::Spanned;
 use crate::fault::Cut;
 use crate::fault_form::{Parted, PartitionForm};
 use crate::form::NemesisForm;
+use crate::keys::STEP;
 use crate::model::{Nemesis, NemesisFault, Step, Verb, When};
 use crate::problem::{Problem, Source};
 use crate::select::{ALL, Clients, Member, Replicas, Select, client};
 use crate::value::{Ranged, name};
 use crate::verbs::{FaultForm, NemesisFaultForm, StepForm};
-use crate::words::STEP;
 
 /// Converts raw steps to the scenario model and collects their errors.
 pub struct Cast<'a> {

@@ -1,11 +1,19 @@
 //! The real names of checks, milestones and engines, for tests that load the built-in scenarios.
 
+use std::sync::LazyLock;
+
 use synod_builtin as _;
 
 use crate::names::{Names, SubjectNames};
 
-/// Copies the names field by field, because `synod-core` links the non-test build of this crate.
+/// Returns the names that the `synod` command knows.
 pub fn names() -> Names {
+    static NAMES: LazyLock<Names> = LazyLock::new(copy_from_core);
+    NAMES.clone()
+}
+
+/// Copies the names field by field, because `synod-core` links the non-test build of this crate.
+fn copy_from_core() -> Names {
     let names = synod_core::glossary::names();
     let subjects = names.subjects.into_iter().map(|subject| SubjectNames {
         name: subject.name,

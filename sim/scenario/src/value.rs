@@ -240,10 +240,10 @@ impl Word for Keep {
 impl Word for Outside {
     const WHAT: &'static str = "a fault for the replicas outside the core";
     const WORDS: &'static [(&'static str, Self)] = &[
-        ("gone", Self::Gone),
-        ("deaf", Self::Deaf),
-        ("mute", Self::Mute),
-        ("chained", Self::Chained),
+        (Self::Gone.ailment(), Self::Gone),
+        (Self::Deaf.ailment(), Self::Deaf),
+        (Self::Mute.ailment(), Self::Mute),
+        (Self::Chained.ailment(), Self::Chained),
     ];
 }
 

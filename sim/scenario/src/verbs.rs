@@ -1,9 +1,12 @@
-//! The verbs of steps and of the nemesis. [`fault_verbs`] is the one list of fault verbs: both
-//! kinds of step get a key for each.
+//! The list of faults, and the raw `[[step]]` and `[[nemesis.fault]]` tables that hold them.
+//!
+//! Each entry of `fault_verbs!` generates a [`FaultForm`] variant, a field in both tables and an
+//! entry of the key table. Its doc comment is the text that users see.
 
 use std::ops::Range;
 
 use serde::Deserialize;
+use serde::de::{Deserializer, Error};
 use toml::Spanned;
 
 use crate::aim_form::{AimForm, AimedRateForm, DelayForm, DuplicateForm, HoldBackForm};
@@ -12,16 +15,27 @@ use crate::fault_form::{
     BitRotForm, ClockDriftForm, ClockJumpForm, ClogForm, FailureForm, KillForm, PartitionVerb,
     PauseForm, PowerLossForm, Short, SlowForm, SlowLinkForm, TargetForm,
 };
+use crate::keys::SHAPES;
+use crate::keys::faults as tables;
 use crate::kinds::Kinds;
 use crate::select::{Member, Select};
 use crate::units::Time;
-use crate::value::Ranged;
+use crate::value::{Ranged, Word};
+use crate::vocabulary::{Key, Kind};
 
 macro_rules! fault_verbs {
-    ($($(#[$doc:meta])* $field:ident $name:literal => $variant:ident($form:ty),)*) => {
+    ($(
+        $(#[doc = $doc:literal])+
+        $field:ident $name:literal => $variant:ident($form:ty), $kind:expr, $synonyms:expr;
+    )*) => {
+        /// The faults in the key table.
+        pub(crate) const FAULT_KEYS: &[Key] = &[
+            $(Key::new($name, $kind, concat!($($doc, "\n"),+)).action(&$synonyms),)*
+        ];
+
         /// A fault with its raw table.
         #[derive(Clone, PartialEq, Eq, Debug)]
-        pub enum FaultForm { $($(#[$doc])* $variant($form),)* }
+        pub enum FaultForm { $($(#[doc = $doc])+ $variant($form),)* }
 
         /// A raw `[[step]]`. Every action is optional here; validation requires exactly one.
         #[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
@@ -49,7 +63,10 @@ macro_rules! fault_verbs {
             pub resume: Option<Spanned<Short<TargetForm>>>,
             /// Waits for a fixed time.
             pub sleep: Option<Spanned<Ranged<Time>>>,
-            $($(#[$doc])* pub $field: Option<Spanned<$form>>,)*
+            $(
+                #[doc = concat!("The `", $name, "` fault.")]
+                pub $field: Option<Spanned<$form>>,
+            )*
         }
 
         /// A raw `[[nemesis.fault]]`. Validation requires exactly one fault.
@@ -60,7 +77,10 @@ macro_rules! fault_verbs {
             pub weight: Option<Spanned<u32>>,
             /// The fault's duration.
             pub hold: Option<Spanned<Ranged<Time>>>,
-            $($(#[$doc])* pub $field: Option<Spanned<$form>>,)*
+            $(
+                #[doc = concat!("The `", $name, "` fault.")]
+                pub $field: Option<Spanned<$form>>,
+            )*
         }
 
         impl FaultForm {
@@ -93,60 +113,335 @@ macro_rules! fault_verbs {
 }
 
 fault_verbs! {
-    /// Cut the network.
+    /// Cuts network links. Messages on a cut link are lost, including those in flight.
+    ///
+    /// Write exactly one of `shape` and `groups`. `partition = "halves"` is short for
+    /// `partition = { shape = "halves" }`.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// partition = { shape = "leader-in-minority", clients = "half" }
+    /// ```
     partition "partition" => Partition(PartitionVerb),
-    /// Kill processes.
-    kill "kill" => Kill(Short<KillForm>),
-    /// Cut the power.
-    power_loss "power-loss" => PowerLoss(Short<PowerLossForm>),
-    /// Ask replicas to lead.
-    campaign "campaign" => Campaign(Short<TargetForm>),
-    /// Ask replicas for a snapshot.
-    snapshot "snapshot" => Snapshot(Short<TargetForm>),
-    /// Stop scheduling processes.
-    pause "pause" => Pause(Short<PauseForm>),
-    /// Slow processes down.
-    slow_cpu "slow-cpu" => SlowCpu(Short<SlowForm>),
-    /// Hold all messages back.
+        Kind::WordsOr(SHAPES, &tables::PARTITION), ["cut", "split", "isolate"];
+
+    /// Buffers all messages on links between replicas, and delivers them when the fault ends.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// clog = { from = "leader" }
+    /// ```
     clog "clog" => Clog(ClogForm),
-    /// Delay all messages.
+        Kind::Table(&tables::CLOG), ["block"];
+
+    /// Adds latency to all messages on links between replicas.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// slow-link = { to = "r3", by = "100ms" }
+    /// ```
     slow_link "slow-link" => SlowLink(SlowLinkForm),
-    /// Lose messages.
+        Kind::Table(&tables::SLOW_LINK), ["slow-network"];
+
+    /// Drops matching messages between replicas.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// lose = { from = "follower", to = "leader", kind = "accepted", nth = 2 }
+    /// ```
     lose "lose" => Lose(AimedRateForm),
-    /// Send messages twice.
+        Kind::Table(&tables::LOSE_OR_CORRUPT), ["drop", "loss"];
+
+    /// Delivers matching messages between replicas twice.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// duplicate = { kind = "accept", rate = "50%", later = "200ms" }
+    /// ```
     duplicate "duplicate" => Duplicate(DuplicateForm),
-    /// Damage messages.
+        Kind::Table(&tables::DUPLICATE), ["dup", "repeat"];
+
+    /// Flips bits in, or truncates, matching messages between replicas.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// corrupt = { to = "r2", rate = "10%" }
+    /// ```
     corrupt "corrupt" => Corrupt(AimedRateForm),
-    /// Delay messages.
+        Kind::Table(&tables::LOSE_OR_CORRUPT), ["damage", "flip"];
+
+    /// Delays matching messages between replicas.
+    ///
+    /// A delayed message arrives even if a partition cuts its link in the meantime.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// delay = { kind = ["promise", "accepted"], by = "300ms" }
+    /// ```
     delay "delay" => Delay(DelayForm),
-    /// Keep messages back until something happens.
+        Kind::Table(&tables::DELAY), ["late", "reorder"];
+
+    /// Withholds matching messages between replicas until an event, then delivers them in the order
+    /// in which they were sent.
+    ///
+    /// A withheld message arrives even if a partition cuts its link in the meantime.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "5s"
+    /// hold-back = { from = "leader", until = "leader-changed" }
+    /// ```
     hold_back "hold-back" => HoldBack(HoldBackForm),
-    /// Fail syncs.
+        Kind::Table(&tables::HOLD_BACK), ["holdback", "keep-back", "withhold"];
+
+    /// Kills processes, which restart when the fault ends. Completed writes survive, even if they
+    /// are not synced.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// kill = "leader"
+    /// ```
+    kill "kill" => Kill(Short<KillForm>),
+        Kind::ReplicasOr(&tables::KILL), ["crash", "crsh", "stop", "sigkill"];
+
+    /// Cuts the power of replicas, which restart when the fault ends. Unsynced data may be lost.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// power-loss = { replicas = "follower", keep = "nothing", when = { sends = "accepted" } }
+    /// ```
+    power_loss "power-loss" => PowerLoss(Short<PowerLossForm>),
+        Kind::ReplicasOr(&tables::POWER_LOSS), ["power", "power-off", "powerloss"];
+
+    /// Pauses processes, as `SIGSTOP` does. They resume with their memory intact when the fault
+    /// ends.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// pause = "leader"
+    /// ```
+    pause "pause" => Pause(Short<PauseForm>),
+        Kind::ReplicasOr(&tables::PAUSE), ["freeze", "suspend", "sigstop"];
+
+    /// Makes each input take time to handle, so that outputs are late and further inputs queue.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// slow-cpu = { replicas = "r1", by = "10ms" }
+    /// ```
+    slow_cpu "slow-cpu" => SlowCpu(Short<SlowForm>),
+        Kind::ReplicasOr(&tables::SLOW_CPU), ["cpu-slow", "slow-process", "busy"];
+
+    /// Tells replicas to start an election at once, even if there is a healthy leader.
+    /// Instantaneous.
+    ///
+    /// A paused or recovering replica gets the command once it is ready. The command is dropped if
+    /// the replica is down, if it crashes first, or at the heal.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// campaign = "follower"
+    /// ```
+    campaign "campaign" => Campaign(Short<TargetForm>),
+        Kind::ReplicasOr(&tables::TARGET), ["elect", "election", "transfer-leader", "timeout-now"];
+
+    /// Tells replicas to take an extra snapshot. Instantaneous.
+    ///
+    /// A paused or recovering replica gets the command once it is ready. The command is dropped if
+    /// the replica is down, if it crashes first, or at the heal.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// snapshot = "all"
+    /// ```
+    snapshot "snapshot" => Snapshot(Short<TargetForm>),
+        Kind::ReplicasOr(&tables::TARGET), ["checkpoint", "compact"];
+
+    /// Makes fsyncs fail with an I/O error.
+    ///
+    /// Any part of the data that a failed fsync covered may be lost, although reads may still
+    /// return it.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// sync-failure = { replicas = 1, rate = "50%" }
+    /// ```
     sync_failure "sync-failure" => SyncFailure(Short<FailureForm>),
-    /// Fail writes.
+        Kind::ReplicasOr(&tables::IO_FAILURE), ["fsync-failure", "sync-error"];
+
+    /// Makes writes and directory operations fail with an I/O error.
+    ///
+    /// A failed operation may still have taken effect.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// write-failure = "leader"
+    /// ```
     write_failure "write-failure" => WriteFailure(Short<FailureForm>),
-    /// Fail reads.
+        Kind::ReplicasOr(&tables::IO_FAILURE), ["write-error"];
+
+    /// Makes reads fail with an I/O error.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "2s"
+    /// read-failure = { replicas = "r2", rate = "20%" }
+    ///
+    /// [[step]]
+    /// hold = "100ms"
+    /// kill = "r2"
+    /// ```
     read_failure "read-failure" => ReadFailure(Short<FailureForm>),
-    /// Fill disks.
+        Kind::ReplicasOr(&tables::IO_FAILURE), ["read-error"];
+
+    /// Makes writes that need new disk space fail.
+    ///
+    /// Files can still be created and extended. With `disk.reserve`, extending a file fails
+    /// instead, and writes within a file succeed.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// disk-full = "leader"
+    /// ```
     disk_full "disk-full" => DiskFull(Short<TargetForm>),
-    /// Slow disks down.
+        Kind::ReplicasOr(&tables::TARGET), ["full-disk", "no-space", "enospc"];
+
+    /// Adds latency to every disk operation.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// slow-disk = { replicas = "minority", by = "50ms" }
+    /// ```
     slow_disk "slow-disk" => SlowDisk(Short<SlowForm>),
-    /// Let nothing complete on disks.
+        Kind::ReplicasOr(&tables::SLOW_DISK), ["disk-slow"];
+
+    /// Blocks all disk operations until the fault ends.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// disk-stall = "leader"
+    /// ```
     disk_stall "disk-stall" => DiskStall(Short<TargetForm>),
-    /// Damage what is on the media.
-    bit_rot "bit-rot" => BitRot(Short<BitRotForm>),
-    /// Make sectors on the media unreadable.
-    sector_error "sector-error" => SectorError(Short<BitRotForm>),
-    /// Misdirect a write.
-    misdirected_write "misdirected-write" => MisdirectedWrite(Short<TargetForm>),
-    /// Empty disks.
-    disk_loss "disk-loss" => DiskLoss(Short<TargetForm>),
-    /// Set wall clocks.
-    clock_jump "clock-jump" => ClockJump(ClockJumpForm),
-    /// Change the rate of clocks.
-    clock_drift "clock-drift" => ClockDrift(ClockDriftForm),
-    /// Let the writes of a killed process land later.
+        Kind::ReplicasOr(&tables::TARGET), ["stall", "hang", "disk-hang"];
+
+    /// Lets writes that are in flight at a kill land later, as with asynchronous I/O or a network
+    /// disk.
+    ///
+    /// A write may land after the restarted process has read the file. Without this fault, it lands
+    /// at the kill or never. A power loss is not affected.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "10s"
+    /// late-writes = { replicas = "all", by = "300ms" }
+    ///
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "50ms"
+    /// kill = { replicas = "leader", boundary = "in-step" }
+    /// ```
     late_writes "late-writes" => LateWrites(Short<SlowForm>),
+        Kind::ReplicasOr(&tables::LATE_WRITES), ["late-write", "delayed-writes"];
+
+    /// Silently corrupts synced sectors. Instantaneous.
+    ///
+    /// A replica can notice only when it reads the sector, for example in recovery or when
+    /// scrubbing.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// bit-rot = { replicas = "r2", files = "log", tail = true }
+    ///
+    /// [[step]]
+    /// hold = "100ms"
+    /// kill = "r2"
+    /// ```
+    bit_rot "bit-rot" => BitRot(Short<BitRotForm>),
+        Kind::ReplicasOr(&tables::SECTORS), ["bitrot", "rot", "corrupt-disk"];
+
+    /// Makes synced sectors unreadable until they are fully overwritten. Instantaneous.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// sector-error = { replicas = 1, sectors = "1..4" }
+    /// ```
+    sector_error "sector-error" => SectorError(Short<BitRotForm>),
+        Kind::ReplicasOr(&tables::SECTORS), ["latent-error", "bad-sector", "unreadable"];
+
+    /// Sends one of the next synced writes to the wrong offset, so that the intended offset keeps
+    /// its old data. Instantaneous.
+    ///
+    /// Not allowed if `nemesis.budget` is `"none"`.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// misdirected-write = 1
+    /// ```
+    misdirected_write "misdirected-write" => MisdirectedWrite(Short<TargetForm>),
+        Kind::ReplicasOr(&tables::BUDGETED_TARGET), ["misdirect", "misdirected", "stray-write"];
+
+    /// Kills processes and erases their disks. They restart with an empty disk when the fault ends.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// hold = "1s"
+    /// disk-loss = "r3"
+    /// ```
+    disk_loss "disk-loss" => DiskLoss(Short<TargetForm>),
+        Kind::ReplicasOr(&tables::BUDGETED_TARGET), ["lost-disk", "wipe", "new-disk", "disk-lost"];
+
+    /// Steps wall clocks forwards or backwards. Monotonic clocks are not affected. Instantaneous.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// at = "2s"
+    /// clock-jump = { replicas = "leader", by = "-2s" }
+    /// ```
+    clock_jump "clock-jump" => ClockJump(ClockJumpForm),
+        Kind::Table(&tables::CLOCK_JUMP), ["clock", "jump"];
+
+    /// Changes the rate of both the monotonic and the wall clock until the fault ends.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// hold = "5s"
+    /// clock-drift = { replicas = "r1", rate = "-10%" }
+    /// ```
+    clock_drift "clock-drift" => ClockDrift(ClockDriftForm),
+        Kind::Table(&tables::CLOCK_DRIFT), ["drift", "skew"];
 }
 
 impl FaultForm {
@@ -243,8 +538,7 @@ impl FaultForm {
 }
 
 /// The faults that a `heal` step ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HealWhat {
     /// Every fault. Crashed replicas restart and paused replicas resume.
     All,
@@ -252,4 +546,19 @@ pub enum HealWhat {
     Network,
     /// Disk faults. Corruption that has already happened remains.
     Disk,
+}
+
+impl Word for HealWhat {
+    const WHAT: &'static str = "a category of faults";
+    const WORDS: &'static [(&'static str, Self)] = &[
+        ("all", Self::All),
+        ("network", Self::Network),
+        ("disk", Self::Disk),
+    ];
+}
+
+impl<'de> Deserialize<'de> for HealWhat {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::named(&String::deserialize(deserializer)?).map_err(D::Error::custom)
+    }
 }

@@ -1,4 +1,4 @@
-//! What a scenario's tables, keys and values are made of; `words` has them all.
+//! The types and macros in which the key table (`keys`) is written.
 
 use toml::Spanned;
 use toml::de::DeValue;
@@ -7,70 +7,257 @@ use crate::deserializer::deserialize;
 use crate::names::Naming;
 use crate::problem::Problem;
 use crate::units::{Rate, Time, Unit, show};
-use crate::value::{Ranged, nearest};
+use crate::value::{Ranged, Word, nearest};
 
-/// A table of a file.
+/// Declares a `&[Key]`. Each entry is a doc comment in the format of [`Key::doc`], a name, a
+/// [`Kind`], and any calls of [`Key::required`], [`Key::bounded`] and [`Key::action`].
+macro_rules! keys {
+    ($(
+        $(#[doc = $doc:literal])+
+        $name:literal: $kind:expr $(, $option:ident($($argument:expr),*))*;
+    )*) => {{
+        const KEYS: &[$crate::vocabulary::Key] = &[$(
+            $crate::vocabulary::Key::new($name, $kind, concat!($($doc, "\n"),+))
+                $(.$option($($argument),*))*
+        ),*];
+        KEYS
+    }};
+}
+
+/// Concatenates several `&[Key]` at compile time.
+macro_rules! concat_keys {
+    ($($part:expr),+ $(,)?) => {{
+        const PARTS: &[&[$crate::vocabulary::Key]] = &[$($part),+];
+        &const { $crate::vocabulary::flatten::<{ $crate::vocabulary::total_len(PARTS) }>(PARTS) }
+    }};
+}
+
+/// Returns the keywords of a [`Word`] type as a `&'static [&str]`.
+macro_rules! keywords {
+    ($type:ty) => {
+        &const {
+            $crate::vocabulary::keyword_array::<
+                $type,
+                { <$type as $crate::value::Word>::WORDS.len() },
+            >()
+        }
+    };
+}
+
+pub(crate) use {concat_keys, keys, keywords};
+
+pub(crate) const fn total_len(parts: &[&[Key]]) -> usize {
+    match parts {
+        [] => 0,
+        [first, rest @ ..] => first.len() + total_len(rest),
+    }
+}
+
+pub(crate) const fn flatten<const N: usize>(parts: &[&[Key]]) -> [Key; N] {
+    let mut keys = [parts[0][0]; N];
+    let (mut part, mut index, mut filled) = (0, 0, 0);
+    while filled < N {
+        if index == parts[part].len() {
+            (part, index) = (part + 1, 0);
+        } else {
+            keys[filled] = parts[part][index];
+            (index, filled) = (index + 1, filled + 1);
+        }
+    }
+    keys
+}
+
+pub(crate) const fn keyword_array<T: Word, const N: usize>() -> [&'static str; N] {
+    let mut names = [""; N];
+    let mut index = 0;
+    while index < N {
+        names[index] = T::WORDS[index].0;
+        index += 1;
+    }
+    names
+}
+
+/// The declaration of a TOML table.
 pub struct Table {
-    /// `` a verb of a step ``, `` a key of `[network]` ``: what an unknown key is not.
+    /// The noun phrase that completes "not ..." for an unknown key, such as
+    /// `` a key of `[network]` ``.
     pub what: &'static str,
-    /// Its keys.
+    /// The keys.
     pub keys: &'static [Key],
-    /// Exactly one of its keys that are verbs must be there.
+    /// Whether the table has action keys, exactly one of which must be present.
     pub verbs: bool,
 }
 
-/// A key.
+impl Table {
+    pub(crate) const fn new(what: &'static str, keys: &'static [Key]) -> Self {
+        let (mut verbs, mut index) = (false, 0);
+        while index < keys.len() {
+            verbs |= keys[index].verb;
+            index += 1;
+        }
+        Self { what, keys, verbs }
+    }
+
+    /// Returns the key called `name`.
+    #[must_use]
+    pub fn key(&self, name: &str) -> Option<&'static Key> {
+        self.keys.iter().find(|key| key.name == name)
+    }
+
+    /// Returns the sorted names of the action keys if `verbs` is true, or else of the other keys.
+    #[must_use]
+    pub fn names(&self, verbs: bool) -> Vec<&'static str> {
+        let keys = self.keys.iter().filter(|key| key.verb == verbs);
+        let mut names: Vec<_> = keys.map(|key| key.name).collect();
+        names.sort_unstable();
+        names
+    }
+
+    /// Returns the key to suggest for the unknown key `name`. It tries an exact synonym, then a
+    /// misspelled key, then a misspelled synonym.
+    #[must_use]
+    pub fn meant(&self, name: &str) -> Option<&'static str> {
+        let with_synonym = |synonym: &str| {
+            let key = self.keys.iter().find(|key| key.also.contains(&synonym))?;
+            Some(key.name)
+        };
+        let names = self.keys.iter().map(|key| key.name);
+        let synonyms = self.keys.iter().flat_map(|key| key.also).copied();
+        with_synonym(name)
+            .or_else(|| nearest(&name.replace('_', "-"), names))
+            .or_else(|| with_synonym(nearest(name, synonyms)?))
+    }
+}
+
+/// The declaration of a key.
+#[derive(Clone, Copy)]
 pub struct Key {
-    /// Its name.
+    /// The name in a scenario file.
     pub name: &'static str,
-    /// What it holds.
+    /// The type of the value.
     pub kind: Kind,
-    /// For the schema and for people.
+    /// The text for users, in Markdown: one or more paragraphs, then optionally a list with one
+    /// item per keyword, a paragraph that starts with `Default:`, and a fenced TOML example.
     pub doc: &'static str,
-    /// It must be there.
+    /// Whether the key must be present.
     pub required: bool,
-    /// It is a verb.
+    /// Whether the key is an action of a step or a fault of the nemesis.
     pub verb: bool,
-    /// What others call it.
+    /// Synonyms. They are not accepted, but an error about one suggests this key.
     pub also: &'static [&'static str],
-    /// What its number, or its quantity in the smallest unit, may be.
+    /// The limits of an integer, or of a quantity in its smallest unit.
     pub bounds: Option<Bounds>,
 }
 
-/// The smallest and the largest value of a number, and what to say of others.
+impl Key {
+    pub(crate) const fn new(name: &'static str, kind: Kind, doc: &'static str) -> Self {
+        Self {
+            name,
+            kind,
+            doc,
+            required: false,
+            verb: false,
+            also: &[],
+            bounds: None,
+        }
+    }
+
+    /// Makes the key mandatory.
+    pub(crate) const fn required(mut self) -> Self {
+        self.required = true;
+        self
+    }
+
+    /// Limits the value to `min..=max`. `help` is the help line of the error.
+    pub(crate) const fn bounded(mut self, min: i128, max: i128, help: &'static str) -> Self {
+        self.bounds = Some(Bounds { min, max, help });
+        self
+    }
+
+    /// Makes the key an action.
+    pub(crate) const fn action(mut self, synonyms: &'static [&'static str]) -> Self {
+        self.verb = true;
+        self.also = synonyms;
+        self
+    }
+
+    /// Splits [`doc`](Self::doc) into its parts, and joins wrapped lines.
+    pub(crate) fn description(&self) -> Description {
+        let unwrap_lines = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let mut description = Description::default();
+        // Each line of a doc comment starts with a space.
+        let doc = self.doc.replace("\n ", "\n");
+        let (text, example) = doc.split_once("```toml\n").unwrap_or((&doc, ""));
+        description.example = example.strip_suffix("```\n").map(str::to_owned);
+        for block in text.trim().split("\n\n") {
+            if let Some(default) = block.strip_prefix("Default: ") {
+                description.default = Some(unwrap_lines(default));
+            } else if let Some(list) = block.strip_prefix("- ") {
+                for item in list.split("\n- ") {
+                    description.values.push(format!("- {}", unwrap_lines(item)));
+                }
+            } else {
+                description.paragraphs.push(unwrap_lines(block));
+            }
+        }
+        description
+    }
+}
+
+/// The parts of [`Key::doc`].
+#[derive(Default)]
+pub(crate) struct Description {
+    /// At least one paragraph, each on a single line.
+    pub paragraphs: Vec<String>,
+    /// One Markdown list item per keyword.
+    pub values: Vec<String>,
+    /// The default, without the label `Default:`.
+    pub default: Option<String>,
+    /// The TOML of the example, without the fence.
+    pub example: Option<String>,
+}
+
+impl Description {
+    /// Returns the first paragraph.
+    pub fn summary(&self) -> &str {
+        &self.paragraphs[0]
+    }
+}
+
+/// The inclusive limits of a number.
 #[derive(Clone, Copy)]
 pub struct Bounds {
-    /// The smallest.
+    /// The smallest valid value.
     pub min: i128,
-    /// The largest.
+    /// The largest valid value.
     pub max: i128,
-    /// `a cluster has 1 to 9 replicas`.
+    /// The help line of the error for other values, such as `a cluster has 1 to 9 replicas`.
     pub help: &'static str,
 }
 
-/// Reads the smallest and the largest value of what stands in a file.
-type Ends = fn(&Spanned<DeValue<'_>>) -> Result<(i64, i64), Problem>;
+/// Parses a quantity, range or pick, and returns its smallest and largest value.
+type ReadEnds = fn(&Spanned<DeValue<'_>>) -> Result<(i64, i64), Problem>;
 
-/// A unit as a value.
+/// A [`Unit`] as a run-time value.
 pub struct Measure {
-    /// `a time`.
+    /// See [`Unit::WHAT`].
     pub what: &'static str,
-    /// `"150ms", "2s"`.
+    /// See [`Unit::EXAMPLE`].
     pub example: &'static str,
-    /// Whether a bare integer is one.
+    /// See [`Unit::BARE`].
     pub bare: bool,
-    /// Its suffixes, and how many of the smallest unit each is.
+    /// See [`Unit::SUFFIXES`].
     pub suffixes: &'static [(&'static str, i64)],
-    /// Whether it may be below 0.
+    /// Whether values may be negative.
     pub signed: bool,
-    /// The smallest and the largest value that can be drawn from what stands in a file.
-    pub read: Ends,
-    /// A value with its unit.
+    /// Parses a value, and returns the smallest and largest quantity that can be drawn from it.
+    pub read: ReadEnds,
+    /// Formats a quantity with its suffix.
     pub show: fn(i64) -> String,
 }
 
 impl Measure {
-    /// This unit.
+    /// Describes the unit `U`.
     #[must_use]
     pub const fn of<U: Unit>() -> Self {
         Self {
@@ -79,54 +266,56 @@ impl Measure {
             bare: U::BARE,
             suffixes: U::SUFFIXES,
             signed: U::MIN < 0,
-            read: |value| deserialize::<Ranged<U>>(value).map(|drawn| (drawn.min(), drawn.max())),
+            read: |value| {
+                deserialize::<Ranged<U>>(value).map(|ranged| (ranged.min(), ranged.max()))
+            },
             show: show::<U>,
         }
     }
 
-    /// Whether this is a probability, whose `%` may be omitted.
+    /// Returns whether this is a probability, whose `%` may be omitted.
     pub(super) fn is_percentage(&self) -> bool {
         self.suffixes == Rate::SUFFIXES
     }
 
-    /// Whether this is a time, which may have several terms.
+    /// Returns whether this is a time, which may have several terms.
     pub(super) fn is_duration(&self) -> bool {
         self.suffixes == Time::SUFFIXES
     }
 }
 
-/// What a key holds.
+/// The type of a key's value.
 #[derive(Clone, Copy)]
 pub enum Kind {
     /// A string.
     Text,
-    /// A name that is known.
+    /// A known name of this category.
     Named(Naming),
-    /// The name of an engine, or a table with that and settings that it alone has.
+    /// The name of a system under test, or a table with `name` and engine-specific settings.
     Subject,
-    /// A list of them.
+    /// A list of known names of this category.
     AllNamed(Naming),
-    /// One of them, a list, or "any"; or some of these to pick from.
+    /// A known name of this category, a list of names, `"any"`, or a pick of these.
     SomeNamed(Naming),
-    /// How a name of a file begins.
+    /// A prefix of a file name.
     FilePrefix,
-    /// A digest: 16 hexadecimal digits.
+    /// A string of 16 hexadecimal digits.
     Digest,
-    /// A whole number from 0, within the key's bounds.
+    /// An integer within the key's bounds.
     Whole,
-    /// True or false.
+    /// A boolean.
     Bool,
-    /// True or false, or some to pick from.
+    /// A boolean, or a pick of booleans.
     Flag,
-    /// One of these words.
+    /// One of these keywords.
     Word(&'static [&'static str]),
-    /// One of these words, or some of them to pick from.
+    /// One of these keywords, or a pick of them.
     Words(&'static [&'static str]),
-    /// These words, in this order.
+    /// A list of exactly these keywords, in this order.
     Sequence(&'static [&'static str]),
     /// A quantity, a range or a pick.
     Quantity(&'static Measure),
-    /// A quantity, or one for each replica.
+    /// As `Quantity`, or a list with one entry per replica.
     PerReplica(&'static Measure),
     /// A time or a distribution of times.
     Distribution,
@@ -134,29 +323,29 @@ pub enum Kind {
     Replicas,
     /// The name of a replica.
     Replica,
-    /// At least and at most so many slots.
+    /// A range of slot counts, such as `"20..all"`.
     Slots,
-    /// All replicas by name, in an order.
+    /// An ordered list of the names of all replicas.
     Order,
     /// The name of a client.
     Client,
-    /// A list of them.
+    /// A list of client names.
     Clients,
-    /// A list of them, or how many of all.
+    /// A list of client names, or a share of the workload's clients.
     Parted,
     /// The name of a replica or a client.
     Party,
-    /// A core.
+    /// The replicas that are healed.
     Core,
-    /// How an operation may end.
+    /// The allowed outcomes of an operation.
     Endings,
     /// The sides of a partition.
     Groups,
-    /// What of a disk survives a death.
+    /// A list of the unsynced parts of files that survive a crash.
     Loose,
-    /// What a pick is from: the items are of the kind that is picked.
+    /// The options of a pick, which have the type of the key that holds the pick.
     Options,
-    /// The tables of the file, with a list of values for each key.
+    /// The `[matrix]` section: key paths, each with a list of values.
     Matrix,
     /// A table.
     Table(&'static Table),
@@ -164,12 +353,12 @@ pub enum Kind {
     Tables(&'static Table),
     /// A selection of replicas, or a table.
     ReplicasOr(&'static Table),
-    /// One of these words, or a table.
+    /// One of these keywords, or a table.
     WordsOr(&'static [&'static str], &'static Table),
 }
 
 impl Kind {
-    /// Whether it can be picked from several: `{ pick = [..] }`.
+    /// Returns whether the value may be a pick: `{ pick = [..] }`.
     #[must_use]
     pub const fn is_picked(self) -> bool {
         matches!(
@@ -182,45 +371,16 @@ impl Kind {
                 | Self::Replicas
         )
     }
-}
 
-impl Table {
-    /// The key of this name.
-    #[must_use]
-    pub fn key(&self, name: &str) -> Option<&'static Key> {
-        self.keys.iter().find(|key| key.name == name)
-    }
-
-    /// The names of its verbs, or of its keys when `verbs` is false, sorted.
-    #[must_use]
-    pub fn names(&self, verbs: bool) -> Vec<&'static str> {
-        let mut names: Vec<_> = self
-            .keys
-            .iter()
-            .filter(|key| key.verb == verbs)
-            .map(|key| key.name)
-            .collect();
-        names.sort_unstable();
-        names
-    }
-
-    /// The key that was probably meant.
-    #[must_use]
-    pub fn meant(&self, name: &str) -> Option<&'static str> {
-        if let Some(key) = self.keys.iter().find(|key| key.also.contains(&name)) {
-            return Some(key.name);
+    /// Returns the declaration of the nested keys, if the value may be a table or a list of tables.
+    #[cfg(test)]
+    pub(crate) const fn table(self) -> Option<&'static Table> {
+        match self {
+            Self::Table(table)
+            | Self::Tables(table)
+            | Self::ReplicasOr(table)
+            | Self::WordsOr(_, table) => Some(table),
+            _ => None,
         }
-        let names = self.keys.iter().map(|key| key.name);
-        nearest(&name.replace('_', "-"), names).or_else(|| {
-            let others = self
-                .keys
-                .iter()
-                .flat_map(|key| key.also.iter().map(move |also| (*also, key.name)));
-            let near = nearest(name, others.clone().map(|(also, _)| also))?;
-            others
-                .clone()
-                .find(|(also, _)| *also == near)
-                .map(|(_, name)| name)
-        })
     }
 }

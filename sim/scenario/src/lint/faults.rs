@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use toml::Spanned;
 
+use crate::constants::DEFAULT_REPLICAS;
 use crate::fault::{Boundary, Cut, DiskWork};
 use crate::fault_form::{Parted, PartitionForm, WhenForm};
 use crate::form::{FileForm, Maybe};
@@ -43,8 +44,8 @@ pub(super) fn check(file: &FileForm, source: &Source, warnings: &mut Vec<Problem
     for written in written(file) {
         let mut lint = FaultLint {
             source,
-            smallest_cluster: replicas.map_or(3, Ranged::min),
-            largest_cluster: replicas.map_or(3, Ranged::max),
+            smallest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::min),
+            largest_cluster: replicas.map_or(DEFAULT_REPLICAS, Ranged::max),
             fewest_clients: workload.map_or(0, |it| workload::clients(it).min()),
             has_damage_budget: !nemesis.is_some_and(|it| is_unlimited(&it.budget)),
             place: written.place,

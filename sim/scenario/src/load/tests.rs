@@ -29,16 +29,23 @@ fn errors_of(text: &str, sets: &[&str]) -> String {
         .to_string()
 }
 
+/// Loads a scenario and asserts that it has no warnings.
 fn load_valid(body: &str) -> Scenario {
-    assert_eq!(warnings(body), "");
-    parse("x", &format!("{HEAD}{body}"), &[], &names()).unwrap_or_else(|error| panic!("{error}"))
+    let (mut found, warnings) = load_with_rendered_warnings(body);
+    assert_eq!(warnings, "");
+    found.swap_remove(0).scenario
 }
 
 fn warnings(body: &str) -> String {
+    load_with_rendered_warnings(body).1
+}
+
+fn load_with_rendered_warnings(body: &str) -> (Vec<Loaded>, String) {
     let found = parse_with_warnings("x", &format!("{HEAD}{body}"), &[], &names());
     let found = found.unwrap_or_else(|error| panic!("{error}"));
     let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
-    warnings.map(|warning| warning.render(false)).collect()
+    let rendered = warnings.map(|warning| warning.render(false)).collect();
+    (found, rendered)
 }
 
 /// Asserts that loading reports every part: in a warning if the first part starts with

@@ -72,6 +72,15 @@ fn title_and_repro_are_not_inherited_and_set_applies_last() {
 }
 
 #[test]
+fn extends_key_may_contain_escapes() {
+    let files = [
+        ("over.toml", "\"ext\\u0065nds\" = \"base.toml\"\n"),
+        ("base.toml", BASE),
+    ];
+    assert_eq!(load_valid(&files, &[]).replicas().min(), 5);
+}
+
+#[test]
 fn built_in_scenario_can_be_extended() {
     let text = HEAD.to_owned() + "extends = \"weather-3.toml\"\n[end]\ntime = \"99s\"\n";
     let over = parse("safety/x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));

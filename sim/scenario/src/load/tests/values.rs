@@ -130,7 +130,10 @@ fn errors_never_use_serde_terms() {
     let wrongs = wrongs.remove("v").expect("`v` is assigned above");
     let names = names();
     let (mut tried, mut refused) = (BTreeSet::new(), 0);
-    for (name, text) in embedded::files() {
+    // Each path is tried in the first file that has it, so start with those that load fastest.
+    let mut files = embedded::files().to_vec();
+    files.sort_by_key(|(_, text)| (text.contains("extends ="), text.len()));
+    for (name, text) in files {
         let whole = Value::Table(text.parse().expect("the library is TOML"));
         each_place(&whole, "", &mut |path, put| {
             if !tried.insert(path.to_owned()) {

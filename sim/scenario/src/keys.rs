@@ -1,0 +1,311 @@
+//! The key table: the declaration of every key of the scenario format.
+//!
+//! Key validation (`spelling`), the JSON Schema (`schema`) and the page
+//! `sim/docs/reference/scenario-keys.md` (`reference`) are all derived from it. This file has the
+//! top-level keys. The faults are listed in `verbs`, next to the enum that is generated from them.
+//!
+//! To add a key:
+//!
+//! 1. Declare it here. Its doc comment is the text that users see.
+//! 2. Add a field to the table's serde struct, and use the field in `plan`. A test fails if the
+//!    struct and the declaration differ in a key's name, type or presence.
+//! 3. Run `UPDATE_GENERATED=1 cargo test -p synod-scenario generated` to rewrite the schema and the
+//!    reference page.
+
+mod events;
+pub(crate) mod faults;
+mod reproducer;
+mod settings;
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub use self::events::STEP;
+pub use self::faults::SHAPES;
+use crate::choices::Strategy;
+use crate::units::{Count, Rate, Size, Time, Unit};
+use crate::vocabulary::{Kind, Measure, Table, keys, keywords};
+
+const fn quantity<U: Unit>() -> Kind {
+    Kind::Quantity(const { &Measure::of::<U>() })
+}
+
+pub(crate) const TIME: Kind = quantity::<Time>();
+const RATE: Kind = quantity::<Rate>();
+const SIZE: Kind = quantity::<Size>();
+const COUNT: Kind = quantity::<Count>();
+
+// The bounds of times are in nanoseconds.
+const MS: i128 = 1_000_000;
+const SECOND: i128 = 1_000 * MS;
+const HOUR: i128 = 3_600 * SECOND;
+const TIME_MAX: i128 = Time::MAX as i128;
+
+/// The top level of a scenario file.
+pub static FILE: Table = Table::new(
+    "a top-level key or section",
+    keys! {
+        /// The version of the scenario format. Write `format = 1`.
+        "format": Kind::Whole, required(), bounded(1, 1, "this build reads format = 1");
+
+        /// A one-line summary of the scenario, shown in listings and failure reports.
+        "title": Kind::Text, required();
+
+        /// The purpose of the scenario: the bug or behaviour that it is meant to expose.
+        "why": Kind::Text, required();
+
+        /// The path of a scenario to inherit from, relative to this file's folder. Sections are
+        /// merged key by key; a value or a list such as `[[step]]` replaces the inherited one.
+        /// `format`, `title`, `why` and `[repro]` are not inherited. A chain has at most 8 files.
+        ///
+        /// ```toml
+        /// extends = "../safety/weather-3.toml"
+        ///
+        /// [cluster]
+        /// replicas = 5
+        /// ```
+        "extends": Kind::Text;
+
+        /// The scenario's share of the seeds in the default suite, relative to the other scenarios.
+        /// With 0 the scenario runs only when it is named.
+        ///
+        /// Default: `1`
+        "weight": Kind::Whole, bounded(0, 1_000, "weights are relative: write 0 to 1,000");
+
+        /// Enables swarm testing. Each seed disables about half of the nemesis faults, a quarter of
+        /// the operation types and half of the options in a nemesis fault's pick of message kinds.
+        /// Half of the settings are drawn at an end of their range.
+        ///
+        /// Default: `false`
+        "swarm": Kind::Bool;
+
+        /// The strategy for the random decisions within a run.
+        ///
+        /// - `random`: Every decision is independent.
+        /// - `priorities`: Links, disks and timers get random priorities, and a lower priority
+        ///   means a longer delay within the configured distribution (PCT scheduling).
+        /// - `branching`: As `random`, then the run is forked with new decisions at points that are
+        ///   rare in it. This adds about seven times the cost of the run.
+        ///
+        /// Default: `"random"`
+        "strategy": Kind::Words(keywords!(Strategy));
+
+        /// Multiplies `workload.operations`, `heal.at`, `end.time` and `end.events`. The script
+        /// still runs once. Not allowed in a reproducer.
+        ///
+        /// Default: `1`
+        "longer": Kind::Whole, bounded(1, 1_000, "a run can be made 1 to 1,000 times as long");
+
+        /// The system under test that the scenario is written for. As a section, `[subject]` takes
+        /// `name` and the settings that only this engine has, each a word or a pick of words. An
+        /// engine that lacks one of these settings does not run the scenario.
+        ///
+        /// Default: the system that the command runs
+        ///
+        /// ```toml
+        /// subject = "abd"
+        /// ```
+        "subject": Kind::Subject;
+
+        /// Expands the file into one scenario per combination of the listed values, at most 256.
+        /// Each key is the path of another key, with a list of values. A combination is named like
+        /// `my-scenario@cluster.replicas=5,engine.batch=1`.
+        ///
+        /// ```toml
+        /// [matrix]
+        /// cluster.replicas = [3, 5]
+        /// engine.batch = [1, 16]
+        /// ```
+        "matrix": Kind::Matrix;
+
+        /// The cluster size and the protocol's timeouts.
+        ///
+        /// ```toml
+        /// [cluster]
+        /// replicas = { pick = [3, 5] }
+        /// election-timeout = "200ms..400ms"
+        /// ```
+        "cluster": Kind::Table(&settings::CLUSTER);
+
+        /// Settings that are passed to the system under test. An engine ignores a setting that it
+        /// does not have.
+        ///
+        /// ```toml
+        /// [engine]
+        /// window = "1..8"
+        /// snapshot = { pick = [0, "2..32"] }
+        /// ```
+        "engine": Kind::Table(&settings::ENGINE);
+
+        /// The latency and the background faults of all links, including those of clients.
+        ///
+        /// After the heal, `loss`, `duplicate` and `corrupt` are each capped at 0.1%.
+        ///
+        /// ```toml
+        /// [network]
+        /// latency = { shape = "exponential", mean = "3ms", max = "100ms" }
+        /// loss = "0%..5%"
+        /// ```
+        "network": Kind::Table(&settings::NETWORK);
+
+        /// The latency and capacity of each replica's disk.
+        ///
+        /// ```toml
+        /// [disk]
+        /// sync = { shape = "uniform", min = "1ms", max = "10ms" }
+        /// ```
+        "disk": Kind::Table(&settings::DISK);
+
+        /// The errors of each replica's clocks.
+        ///
+        /// These errors and the clock faults are capped at the bounds that the system under test
+        /// declares, unless `network.beyond-contract` is set.
+        ///
+        /// ```toml
+        /// [clock]
+        /// drift = "-200ppm..200ppm"
+        /// offset = ["0s", "50ms", "-50ms"]
+        /// ```
+        "clock": Kind::Table(&settings::CLOCK);
+
+        /// The random operations that clients invoke during the fault phase.
+        ///
+        /// An empty `[workload]` uses the defaults below. Without the section, the only operations
+        /// in the fault phase are those of the script, which then needs an `invoke` step.
+        ///
+        /// ```toml
+        /// [workload]
+        /// clients = 6
+        /// operations = 300
+        /// mix = { get = 1, put = 1 }
+        /// ```
+        "workload": Kind::Table(&settings::WORKLOAD);
+
+        /// The script: steps that run in order.
+        ///
+        /// Each step has exactly one action: one of the step actions below, or any fault. A step
+        /// starts when the previous step is complete. A fault's step is complete as soon as the
+        /// fault starts, so the script does not wait for `hold`: use `after` or `sleep` to wait.
+        ///
+        /// ```toml
+        /// [[step]]
+        /// at = "2s"
+        /// hold = "1s"
+        /// partition = "isolate-leader"
+        ///
+        /// [[step]]
+        /// after = "1500ms"
+        /// expect = { leader = "any" }
+        /// ```
+        "step": Kind::Tables(&STEP);
+
+        /// Random faults from the start of the run until the heal, independent of the script.
+        ///
+        /// ```toml
+        /// [nemesis]
+        /// every = "200ms..2s"
+        ///
+        /// [[nemesis.fault]]
+        /// kill = "leader"
+        ///
+        /// [[nemesis.fault]]
+        /// weight = 2
+        /// hold = "500ms..3s"
+        /// partition = "halves"
+        /// ```
+        "nemesis": Kind::Table(&events::NEMESIS);
+
+        /// The end of the fault phase, and the deadlines for progress after it.
+        ///
+        /// At the heal all faults end, the workload stops, and the replicas of the core restart or
+        /// resume. The core must then serve clients again.
+        ///
+        /// ```toml
+        /// [heal]
+        /// at = "10s"
+        /// core = "all"
+        /// ```
+        "heal": Kind::Table(&settings::HEAL);
+
+        /// Coverage requirements and expected failures. The safety and liveness checks run without
+        /// this section.
+        ///
+        /// ```toml
+        /// [checks]
+        /// milestones = ["leader-changed"]
+        /// ```
+        "checks": Kind::Table(&settings::CHECKS);
+
+        /// The limits on simulated time and events.
+        ///
+        /// ```toml
+        /// [end]
+        /// time = "90s"
+        /// ```
+        "end": Kind::Table(&settings::END);
+
+        /// Forces the outcome of a single message or disk operation.
+        ///
+        /// Each entry has exactly one of `message` and `disk`. Times must be fixed values, not
+        /// ranges or picks. A run in which an override matches nothing does not pass.
+        ///
+        /// ```toml
+        /// [[override]]
+        /// message = { from = "c1", to = "r1", nth = 2 }
+        /// delay = "150ms"
+        ///
+        /// [[override]]
+        /// disk = { replica = "r2", op = "sync", nth = 9 }
+        /// takes = "40ms"
+        /// ```
+        "override": Kind::Tables(&reproducer::OVERRIDE);
+
+        /// Marks the file as a reproducer and records the run that it repeats. `synod` writes this
+        /// section; a new scenario does not need it.
+        ///
+        /// ```toml
+        /// [repro]
+        /// scenario = "safety/weather-3"
+        /// seed = 7
+        /// strikes = [{ event = 104, replica = 1, after = 0, by = "kill" }]
+        /// ```
+        "repro": Kind::Table(&reproducer::REPRO);
+    },
+);
+
+/// The table `{ pick = [..] }`.
+pub static PICK: Table = Table::new(
+    "a key of a pick",
+    keys! {
+        /// The options, one of which is picked with equal probability.
+        "pick": Kind::Options, required();
+    },
+);
+
+/// The table form of a distribution of times.
+pub static DISTRIBUTION: Table = Table::new(
+    "a key of a distribution",
+    keys! {
+        /// The type of the distribution. Required unless `pick` is used.
+        ///
+        /// - `constant`: Always `value`.
+        /// - `uniform`: Uniform from `min` to `max`.
+        /// - `exponential`: Exponential with mean `mean`, capped at `max`.
+        "shape": Kind::Word(&["constant", "uniform", "exponential"]);
+
+        /// The time of a `constant` distribution.
+        "value": TIME;
+
+        /// The minimum of a `uniform` distribution.
+        "min": TIME;
+
+        /// The maximum of a `uniform` or `exponential` distribution.
+        "max": TIME;
+
+        /// The mean of an `exponential` distribution.
+        "mean": TIME;
+
+        /// Constant times, one of which is picked for the whole run. Cannot be combined with other
+        /// keys.
+        "pick": Kind::Options;
+    },
+);

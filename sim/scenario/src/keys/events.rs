@@ -1,0 +1,279 @@
+//! The keys of the script (`[[step]]`) and of the nemesis. Both also accept every fault.
+
+use synod_linearizability::history::operation::Action;
+
+use super::faults::TARGET;
+use super::{COUNT, MS, TIME, TIME_MAX};
+use crate::fault::DamageBudget;
+use crate::verbs::{FAULT_KEYS, HealWhat};
+use crate::vocabulary::{Key, Kind, Table, concat_keys, keys, keywords};
+use crate::workload::OPERATIONS_MAX;
+
+/// A `[[step]]` entry.
+pub static STEP: Table = Table::new("a key of `[[step]]`", concat_keys![STEP_KEYS, FAULT_KEYS]);
+
+const STEP_KEYS: &[Key] = keys! {
+    /// The earliest start of the step, counted from the start of the run. The step still waits for
+    /// the previous step. Cannot be combined with `after`.
+    "at": TIME;
+
+    /// The delay between the completion of the previous step and the start of this step. Cannot be
+    /// combined with `at`.
+    ///
+    /// Default: no delay
+    "after": TIME;
+
+    /// The duration of the step's fault. When it expires, the fault ends and a crashed replica
+    /// restarts. Ignored for an instantaneous fault.
+    ///
+    /// Default: until a `heal`, `restart` or `resume` step ends the fault, or until the heal
+    "hold": TIME;
+
+    /// A unique number that keys the step's random decisions, so that they stay the same when other
+    /// steps are removed. At most 30,000 if there is a nemesis.
+    ///
+    /// Default: the step's position, from 1
+    "number": Kind::Whole, bounded(
+        1,
+        60_000,
+        "steps are numbered from 1 up to 60,000, or up to 30,000 if there is a nemesis"
+    );
+
+    /// In a reproducer, the step's line in the original scenario. There, a fault with `at` and
+    /// `hold` but no `line` came from the nemesis and does not wait for other steps.
+    ///
+    /// Default: the line in this file
+    "line": Kind::Whole, bounded(0, u32::MAX as i128, "a line number is at most 4,294,967,295");
+
+    /// Waits for a condition, and fails the run if the condition is not met.
+    ///
+    /// Write exactly one condition and at most one of `within` and `for`. Counts, picks,
+    /// `"minority"` and `"majority"` are not allowed here, and `"any"` selects all replicas.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// expect = { leader = "any", within = "2s" }
+    /// ```
+    "expect": Kind::Table(&EXPECT), action(&["assert", "wait-for", "await", "require"]);
+
+    /// Makes a client invoke one operation, and waits for the outcome.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// invoke = { client = "c1", op = "put", key = "x", value = "1", expect = "ok" }
+    /// ```
+    "invoke": Kind::Table(&INVOKE), action(&["call", "request", "op"]);
+
+    /// Ends active faults. Unlike `[heal]`, this step does not end the fault phase.
+    ///
+    /// - `all`: Ends every fault, restarts crashed replicas and resumes paused replicas.
+    /// - `network`: Ends partitions, link faults and message faults.
+    /// - `disk`: Ends I/O failures and full, slow or stalled disks. Corrupt data stays corrupt.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// partition = "halves"
+    ///
+    /// [[step]]
+    /// after = "1s"
+    /// heal = "network"
+    /// ```
+    "heal": Kind::Word(keywords!(HealWhat)), action(&["repair", "mend", "reconnect"]);
+
+    /// Starts the selected replicas that are down or have halted.
+    ///
+    /// Counts, picks, `"minority"` and `"majority"` are not allowed here.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// kill = "r2"
+    ///
+    /// [[step]]
+    /// after = "1s"
+    /// restart = "r2"
+    /// ```
+    "restart": Kind::ReplicasOr(&TARGET), action(&["start", "boot", "reboot"]);
+
+    /// Resumes the selected replicas that are paused.
+    ///
+    /// Counts, picks, `"minority"` and `"majority"` are not allowed here.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// pause = "r2"
+    ///
+    /// [[step]]
+    /// after = "1s"
+    /// resume = "all"
+    /// ```
+    "resume": Kind::ReplicasOr(&TARGET), action(&["unpause", "continue", "sigcont"]);
+
+    /// Waits for the given time.
+    ///
+    /// ```toml
+    /// [[step]]
+    /// sleep = "500ms"
+    /// ```
+    "sleep": TIME, action(&["wait"]);
+};
+
+static EXPECT: Table = Table::new(
+    "a key of `expect`",
+    keys! {
+        /// Condition: one of these replicas is the current leader.
+        "leader": Kind::Replicas;
+
+        /// Condition: none of these replicas acts as leader.
+        "no-leader": Kind::Replicas;
+
+        /// Condition: a read of a key returns a given value. The read is repeated until the step
+        /// ends.
+        "value": Kind::Table(&VALUE);
+
+        /// Condition: all these replicas have applied every slot that was committed when the step
+        /// began. It is evaluated once, when `within` expires, and does not support `for`.
+        "caught-up": Kind::Replicas;
+
+        /// Condition: all these replicas have halted themselves, for example on a disk error.
+        "halted": Kind::Replicas;
+
+        /// Condition: all these replicas are running and have finished recovery.
+        "ready": Kind::Replicas;
+
+        /// Condition: at least this many client operations have been acknowledged since the start
+        /// of the run.
+        "operations": COUNT,
+            bounded(1, OPERATIONS_MAX as i128, "a step waits for 1 to 10,000,000 operations");
+
+        /// Condition: a replica's disk lacks a given number of committed slots.
+        "lag": Kind::Table(&LAG);
+
+        /// The time within which the condition must become true.
+        ///
+        /// Default: `"5s"` (unless `for` is set)
+        "within": TIME;
+
+        /// The time for which the condition must stay true, from the start of the step.
+        "for": TIME;
+    },
+);
+
+static VALUE: Table = Table::new(
+    "a key of `value`",
+    keys! {
+        /// The key to read.
+        "key": Kind::Text, required();
+
+        /// The expected value.
+        ///
+        /// Default: the key must be absent
+        "is": Kind::Text;
+    },
+);
+
+static LAG: Table = Table::new(
+    "a key of `lag`",
+    keys! {
+        /// The replica whose disk is inspected.
+        "replica": Kind::Replica, required();
+
+        /// The allowed number of missing slots: `"0..3"` for at most 3, or `"20..all"` for at least
+        /// 20.
+        "slots": Kind::Slots, required();
+    },
+);
+
+static INVOKE: Table = Table::new(
+    "a key of `invoke`",
+    keys! {
+        /// The client that invokes the operation. It need not be one of the workload's clients.
+        "client": Kind::Client, required();
+
+        /// The operation.
+        ///
+        /// - `get`: Reads the key.
+        /// - `put`: Sets the key to `value`.
+        /// - `append`: Appends `value` to the key's value.
+        /// - `cas`: Sets the key to `new` if its value is `old`.
+        /// - `delete`: Removes the key.
+        "op": Kind::Word(&Action::KINDS), required();
+
+        /// The key to operate on.
+        "key": Kind::Text, required();
+
+        /// The value to write. Required for `put` and `append`, and not allowed otherwise.
+        "value": Kind::Text;
+
+        /// The value that a `cas` expects to find.
+        ///
+        /// Default: the key must be absent
+        "old": Kind::Text;
+
+        /// The value that a `cas` writes. Required for `cas`, and not allowed otherwise.
+        "new": Kind::Text;
+
+        /// The allowed outcomes. Any other outcome fails the run.
+        ///
+        /// - `ok`: The operation succeeded. For a `cas`, the comparison matched.
+        /// - `absent`: A `get` found no value.
+        /// - `{ value = "1" }`: A `get` returned this value.
+        /// - `mismatch`: A `cas` found a value other than `old`.
+        /// - `refused`: A replica rejected the operation, so it had no effect. Unless this outcome
+        ///   is listed, the client retries after a rejection.
+        /// - `timeout`: No answer came within `workload.patience`, so the outcome is unknown.
+        ///
+        /// Default: any outcome
+        "expect": Kind::Endings;
+
+        /// Whether the script continues without waiting for the outcome. `expect` is still checked.
+        ///
+        /// Default: `false`
+        "background": Kind::Bool;
+    },
+);
+
+pub static NEMESIS: Table = Table::new(
+    "a key of `[nemesis]`",
+    keys! {
+        /// The interval between the starts of two faults, drawn again for each fault. Required
+        /// unless the section has only `budget`.
+        "every": TIME, bounded(MS, TIME_MAX, "faults are at least 1ms apart");
+
+        /// The fault budget: the limit on `bit-rot`, `sector-error`, `misdirected-write` and
+        /// `disk-loss`, in both the nemesis and the script.
+        ///
+        /// - `survivable`: These faults affect only a minority of replicas, which is drawn before
+        ///   the run from outside `heal.core`. The cluster must recover.
+        /// - `none`: These faults may affect every replica. After the first one the cluster may
+        ///   stall, but it must not give a wrong answer. Cannot be combined with
+        ///   `misdirected-write`.
+        ///
+        /// Default: `"survivable"`
+        "budget": Kind::Words(keywords!(DamageBudget));
+
+        /// The faults that the nemesis draws from.
+        ///
+        /// Each entry has exactly one fault, written as in a step. Its ranges, picks and random
+        /// replicas are drawn again for each injection. Faults may overlap.
+        "fault": Kind::Tables(&NEMESIS_FAULT);
+    },
+);
+
+static NEMESIS_FAULT: Table = Table::new(
+    "a key of `[[nemesis.fault]]`",
+    concat_keys![NEMESIS_FAULT_KEYS, FAULT_KEYS],
+);
+
+const NEMESIS_FAULT_KEYS: &[Key] = keys! {
+    /// The probability of drawing this entry, relative to the other entries. Capped at 1,000,000.
+    ///
+    /// Default: `1`
+    "weight": Kind::Whole,
+        bounded(0, u32::MAX as i128, "weights are relative: write 0 to 1,000,000");
+
+    /// The duration of the fault, cut short by the heal. When it expires, the fault ends and a
+    /// crashed replica restarts. Ignored for an instantaneous fault.
+    ///
+    /// Default: `"100ms..2s"`
+    "hold": TIME;
+};

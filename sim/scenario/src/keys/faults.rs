@@ -1,0 +1,357 @@
+//! The keys of each fault's table. `verbs` lists the faults themselves.
+
+use super::{COUNT, RATE, TIME, quantity};
+use crate::fault::{Boundary, Cut, DiskWork, Keep, Moment, Until};
+use crate::names::Naming;
+use crate::units::{Drift, Offset};
+use crate::vocabulary::{Key, Kind, Table, concat_keys, keys, keywords};
+
+/// The names of the partition shapes.
+pub const SHAPES: &[&str] = keywords!(Cut);
+
+pub static WHEN: Table = Table::new(
+    "a key of `when`",
+    keys! {
+        /// Fires just before a replica sends a message of one of these kinds to another replica.
+        "sends": Kind::SomeNamed(Naming::Message);
+
+        /// Fires just before a replica fsyncs a file that has unsynced writes.
+        "between": Kind::Sequence(&["write", "sync"]);
+
+        /// Fires just before a replica submits this disk operation.
+        ///
+        /// - `create`: Creating a file.
+        /// - `write`: Writing to a file.
+        /// - `sync`: Fsyncing a file.
+        /// - `rename`: Renaming a file. `file` may match the old or the new name.
+        /// - `remove`: Removing a file.
+        /// - `truncate`: Changing the length of a file.
+        /// - `sync-dir`: Fsyncing the directory. `file` is ignored.
+        "disk": Kind::Words(keywords!(DiskWork));
+
+        /// Restricts `between` or `disk` to files whose name starts with this prefix.
+        ///
+        /// Default: every file
+        "file": Kind::FilePrefix;
+
+        /// Fires just before a replica sends a particular protocol message.
+        ///
+        /// - `completes-quorum`: The accept acknowledgement that would complete a quorum for a
+        ///   slot.
+        /// - `first-ack`: The first successful reply to a client after a change of leader.
+        "moment": Kind::Words(keywords!(Moment));
+    },
+);
+
+const NETWORK_TRIGGER: &[Key] = keys! {
+    /// Delays the start of the fault until any replica fires this trigger.
+    ///
+    /// Default: the fault starts at once
+    "when": Kind::Table(&WHEN);
+};
+
+pub static PARTITION: Table = Table::new(
+    "a key of `partition`",
+    concat_keys![PARTITION_KEYS, NETWORK_TRIGGER],
+);
+
+const PARTITION_KEYS: &[Key] = keys! {
+    /// A named shape. A pick skips the shapes that need more replicas than the cluster has.
+    ///
+    /// - `halves`: A random minority is separated from the other replicas.
+    /// - `one-way`: Messages from a random half of the replicas to the other half are lost. The
+    ///   opposite direction works.
+    /// - `isolate-one`: One random replica is separated from the others.
+    /// - `isolate-leader`: The leader is separated from the others.
+    /// - `leader-in-minority`: The leader is on the smaller side, which is the largest possible
+    ///   minority.
+    /// - `ring`: Each replica reaches only its two neighbours in a ring. Needs 4 replicas.
+    /// - `bridge`: Two halves cannot reach each other, but one replica reaches both. Needs 3
+    ///   replicas.
+    /// - `hub`: Every replica reaches only one hub, which is not the leader. Needs 3 replicas.
+    /// - `chain`: Each replica reaches only its neighbours in a line. Needs 3 replicas.
+    /// - `constrained`: As `hub`, but the leader reaches no replica at all. Needs 3 replicas.
+    "shape": Kind::Words(SHAPES);
+
+    /// Two or more explicit sides that cannot reach each other, such as
+    /// `[["leader", "c1"], ["others", "c2"]]`. A replica or client that is on no side keeps all its
+    /// links.
+    "groups": Kind::Groups;
+
+    /// All replicas, in the order in which they fill the positions of the shape; the first is the
+    /// hub or the bridge. Requires a fixed cluster size and a single `shape` other than `halves`
+    /// and `isolate-one`.
+    ///
+    /// Default: a random order
+    "order": Kind::Order;
+
+    /// The workload's clients that are on the leader's side of `isolate-leader` and
+    /// `leader-in-minority`, or on the smaller side of `halves`. The remaining clients are on the
+    /// other side. Write a list of names if `order` is set, and a share otherwise.
+    ///
+    /// Default: each client picks a side at random; no clients if `order` is set
+    "clients": Kind::Parted;
+};
+
+const LINK_ENDS: &[Key] = keys! {
+    /// The sending replicas.
+    ///
+    /// Default: `"all"`
+    "from": Kind::Replicas;
+
+    /// The receiving replicas.
+    ///
+    /// Default: `"all"`
+    "to": Kind::Replicas;
+};
+
+const EXTRA_DELAY: &[Key] = keys! {
+    /// The time that is added to the latency of each affected message.
+    "by": TIME, required();
+};
+
+pub static CLOG: Table = Table::new("a key of `clog`", concat_keys![LINK_ENDS, NETWORK_TRIGGER]);
+
+pub static SLOW_LINK: Table = Table::new(
+    "a key of `slow-link`",
+    concat_keys![LINK_ENDS, EXTRA_DELAY, NETWORK_TRIGGER],
+);
+
+const MESSAGE_FILTER: &[Key] = concat_keys![
+    LINK_ENDS,
+    keys! {
+        /// The message kinds to match.
+        ///
+        /// Default: `"any"`
+        "kind": Kind::SomeNamed(Naming::Message);
+
+        /// Affects only the nth matching message, counted from 1 since the fault started.
+        ///
+        /// Default: every matching message
+        "nth": COUNT, bounded(1, 1_000_000_000, "`nth` counts from 1: write nth = 1 for the first");
+    }
+];
+
+const MESSAGE_RATE: &[Key] = keys! {
+    /// The probability that a matching message is affected.
+    ///
+    /// Default: `"100%"`
+    "rate": RATE;
+};
+
+pub static LOSE_OR_CORRUPT: Table = Table::new(
+    "a key of this fault",
+    concat_keys![MESSAGE_FILTER, MESSAGE_RATE],
+);
+
+pub static DUPLICATE: Table = Table::new(
+    "a key of `duplicate`",
+    concat_keys![
+        MESSAGE_FILTER,
+        MESSAGE_RATE,
+        keys! {
+            /// The longest time by which a duplicate arrives after the original message.
+            ///
+            /// Default: `"1ms..20ms"`
+            "later": TIME;
+        }
+    ],
+);
+
+pub static DELAY: Table = Table::new(
+    "a key of `delay`",
+    concat_keys![MESSAGE_FILTER, EXTRA_DELAY],
+);
+
+pub static HOLD_BACK: Table = Table::new(
+    "a key of `hold-back`",
+    concat_keys![
+        MESSAGE_FILTER,
+        keys! {
+            /// The event that releases the withheld messages. The end of the fault always releases
+            /// them.
+            ///
+            /// - `end`: The fault ends.
+            /// - `leader-changed`: A different replica becomes the leader.
+            /// - `rejoined`: The sender is ready again after a restart.
+            /// - `campaigned`: The receiver starts an election with a new ballot.
+            /// - `elected`: The receiver becomes the leader with a new ballot.
+            /// - `healed`: A `partition`, `clog` or `slow-link` fault ends.
+            ///
+            /// Default: `"end"`
+            "until": Kind::Words(keywords!(Until));
+        }
+    ],
+);
+
+const REPLICAS: &[Key] = keys! {
+    /// The affected replicas.
+    "replicas": Kind::Replicas, required();
+};
+
+pub static TARGET: Table = Table::new("a key of this action", REPLICAS);
+
+const CRASH_POINT: &[Key] = keys! {
+    /// The point in the replica's execution at which it crashes. Cannot be combined with `when`.
+    ///
+    /// - `now`: Immediately, between two inputs.
+    /// - `in-step`: While the replica handles its next input, after a random number of the
+    ///   resulting sends and disk operations. The script waits up to 1s for the crash.
+    /// - `in-recovery`: Immediately, and again during recovery after the restart, after a random
+    ///   number of disk operations.
+    ///
+    /// Default: `"now"`
+    "boundary": Kind::Words(keywords!(Boundary));
+
+    /// The number of consecutive recoveries that crash. Requires `boundary = "in-recovery"`.
+    ///
+    /// Default: `1`
+    "deaths": COUNT,
+        bounded(1, 100, "a replica crashes in 1 to 100 recoveries: write deaths = 2 or \"1..4\"");
+
+    /// Delays the crash of each selected replica until that replica fires this trigger. Cannot be
+    /// combined with `boundary`.
+    "when": Kind::Table(&WHEN);
+};
+
+pub static KILL: Table = Table::new("a key of `kill`", concat_keys![REPLICAS, CRASH_POINT]);
+
+pub static POWER_LOSS: Table = Table::new(
+    "a key of `power-loss`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The part of the unsynced data that survives.
+            ///
+            /// - `any`: A random subset of the unsynced sectors and directory entries.
+            /// - `nothing`: No unsynced data.
+            /// - `everything`: All unsynced data.
+            ///
+            /// Default: `"any"`
+            "keep": Kind::Words(keywords!(Keep));
+        },
+        CRASH_POINT
+    ],
+);
+
+pub static PAUSE: Table = Table::new(
+    "a key of `pause`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// Whether the replica's clocks stop too, as in a suspended virtual machine. Its timers
+            /// and leases then last longer by the length of the pause.
+            ///
+            /// Default: `false`
+            "suspended": Kind::Flag;
+        }
+    ],
+);
+
+pub static SLOW_CPU: Table = Table::new(
+    "a key of `slow-cpu`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The time that the replica takes to handle each input.
+            ///
+            /// Default: `"1ms..20ms"`
+            "by": TIME;
+        }
+    ],
+);
+
+pub static IO_FAILURE: Table = Table::new(
+    "a key of this fault",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The probability that each operation fails.
+            ///
+            /// Default: `"100%"`
+            "rate": RATE;
+        }
+    ],
+);
+
+pub static SLOW_DISK: Table = Table::new(
+    "a key of `slow-disk`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The time that is added to each disk operation.
+            ///
+            /// Default: `"1ms..20ms"`
+            "by": TIME;
+        }
+    ],
+);
+
+pub static LATE_WRITES: Table = Table::new(
+    "a key of `late-writes`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The longest time from the kill until a write lands.
+            ///
+            /// Default: `"1ms..20ms"`
+            "by": TIME;
+        }
+    ],
+);
+
+const BUDGETED_REPLICAS: &[Key] = keys! {
+    /// The affected replicas. Unless `nemesis.budget` is `"none"`, write a count, names, `"any"`,
+    /// `"acknowledgers"` or `"laggards"`, and name at most a minority in the whole scenario.
+    "replicas": Kind::Replicas, required();
+};
+
+pub static BUDGETED_TARGET: Table = Table::new("a key of this fault", BUDGETED_REPLICAS);
+
+pub static SECTORS: Table = Table::new(
+    "a key of this fault",
+    concat_keys![
+        BUDGETED_REPLICAS,
+        keys! {
+            /// The number of affected sectors on each replica. A sector has 512 bytes.
+            ///
+            /// Default: `1`
+            "sectors": COUNT,
+                bounded(1, 255, "a fault affects 1 to 255 sectors: write sectors = 1 or \"1..4\"");
+
+            /// Restricts the fault to files whose name starts with this prefix.
+            ///
+            /// Default: every file
+            "files": Kind::FilePrefix;
+
+            /// Whether to affect only the last written sectors of the last matching file in name
+            /// order. In a log these hold the newest records.
+            ///
+            /// Default: `false`
+            "tail": Kind::Flag;
+        }
+    ],
+);
+
+pub static CLOCK_JUMP: Table = Table::new(
+    "a key of `clock-jump`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The size of the jump. A negative time sets the clock back.
+            "by": quantity::<Offset>(), required();
+        }
+    ],
+);
+
+pub static CLOCK_DRIFT: Table = Table::new(
+    "a key of `clock-drift`",
+    concat_keys![
+        REPLICAS,
+        keys! {
+            /// The rate error, which replaces `clock.drift`. A positive value makes the clocks run
+            /// fast.
+            "rate": quantity::<Drift>(), required();
+        }
+    ],
+);

@@ -1,0 +1,344 @@
+//! Tests that the key table agrees with the serde structs and with the defaults that plans use.
+
+use std::collections::BTreeSet;
+
+use toml::Value;
+use toml::de::DeValue;
+
+use super::{DISTRIBUTION, FILE, STEP};
+use crate::asking::Ending;
+use crate::deserializer::deserialize;
+use crate::fault_form::Share;
+use crate::form::FileForm;
+use crate::load::{Loaded, parse_with_warnings};
+use crate::names::Naming;
+use crate::plan::draw::draw;
+use crate::plan::{Plan, Verb};
+use crate::problem::{LoadError, Problem, Source};
+use crate::select::{ROLES, ROLES_OF_SIDES};
+use crate::test_names::names;
+use crate::verbs::FAULT_KEYS;
+use crate::vocabulary::{Key, Kind, Table, keywords};
+use crate::{matrix, spelling};
+
+/// The keys that lead from the top level to a table, each with the table that contains it.
+#[derive(Clone, Default)]
+pub struct KeyPath(Vec<(&'static Table, &'static Key)>);
+
+impl std::fmt::Debug for KeyPath {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let names: Vec<_> = self.0.iter().map(|(_, key)| key.name).collect();
+        write!(f, "[{}]", names.join("."))
+    }
+}
+
+impl KeyPath {
+    /// Returns a file, as an inline table, that has `entries` at this path and every required key
+    /// above it.
+    fn file(&self, entries: &[String]) -> String {
+        let innermost = format!("{{ {} }}", entries.join(", "));
+        self.0.iter().rfold(innermost, |inner, (table, key)| {
+            let value = match key.kind {
+                Kind::Tables(_) => format!("[{inner}]"),
+                _ => inner,
+            };
+            format!("{{ {} }}", with(table, key.name, &value).join(", "))
+        })
+    }
+}
+
+/// Returns every table of the format, once for each path that leads to it.
+pub fn all_tables() -> Vec<(KeyPath, &'static Table)> {
+    let mut tables = vec![(KeyPath::default(), &FILE)];
+    let mut next = 0;
+    while let Some((path, table)) = tables.get(next).cloned() {
+        for key in table.keys {
+            let nested = match key.kind {
+                Kind::Distribution => Some(&DISTRIBUTION),
+                kind => kind.table(),
+            };
+            let path = KeyPath([&path.0[..], &[(table, key)]].concat());
+            tables.extend(nested.map(|nested| (path, nested)));
+        }
+        next += 1;
+    }
+    tables
+}
+
+/// Loads an example, after adding the header and the workload if it omits them.
+pub fn load_example(example: &str) -> Result<Vec<Loaded>, LoadError> {
+    parse_with_warnings("safety/example", &complete(example), &[], &names())
+}
+
+fn complete(example: &str) -> String {
+    let unless = |present: &str, text| if example.contains(present) { "" } else { text };
+    let header = unless("format = ", "format = 1\ntitle = \"t\"\nwhy = \"w\"\n");
+    let workload = unless("[workload]", "[workload]\n");
+    format!("{header}{example}{workload}")
+}
+
+/// Returns a valid entry for each required key of `table`, except `omitted`.
+fn required_entries(table: &Table, omitted: &str) -> Vec<String> {
+    let keys = table.keys.iter();
+    keys.filter(|key| key.required && key.name != omitted)
+        .map(|key| format!("{} = {}", key.name, samples(key)[0]))
+        .collect()
+}
+
+/// Returns the required entries of `table` and `name = value`.
+fn with(table: &Table, name: &str, value: &str) -> Vec<String> {
+    let mut entries = required_entries(table, name);
+    entries.push(format!("{name} = {value}"));
+    entries
+}
+
+/// Returns valid values of a key in each form that its kind allows.
+fn samples(key: &Key) -> Vec<String> {
+    let literal = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
+    let quoted = |words: &[&str]| words.iter().map(|word| format!("{word:?}")).collect();
+    let name = |naming| format!("{:?}", names().of(naming, None)[0]);
+    let mut samples: Vec<String> = match key.kind {
+        Kind::Text | Kind::FilePrefix => quoted(&["log"]),
+        Kind::Named(naming) => vec![name(naming)],
+        Kind::Subject => vec![name(Naming::Subject)],
+        Kind::AllNamed(naming) => vec![format!("[{}]", name(naming))],
+        Kind::SomeNamed(naming) => vec![name(naming), format!("[{}]", name(naming))],
+        Kind::Digest => quoted(&["0123456789abcdef"]),
+        Kind::Whole => {
+            let bounds = key.bounds.expect("an integer key has bounds");
+            vec![bounds.min.to_string(), bounds.max.to_string()]
+        }
+        Kind::Bool | Kind::Flag => literal(&["true", "false"]),
+        Kind::Word(words) | Kind::Words(words) | Kind::WordsOr(words, _) => quoted(words),
+        Kind::Sequence(words) => vec![format!("{words:?}")],
+        Kind::Quantity(measure) | Kind::PerReplica(measure) => {
+            let ends = key.bounds.map_or([1, 2], |bounds| [bounds.min, bounds.max]);
+            let [low, high] = ends.map(|end| (measure.show)(end.try_into().unwrap()));
+            quoted(&[&low, &format!("{low}..{high}")])
+        }
+        Kind::Distribution => literal(&[
+            r#""1ms""#,
+            r#"{ pick = ["1ms"] }"#,
+            r#"{ shape = "constant", value = "1ms" }"#,
+            r#"{ shape = "uniform", min = "1ms", max = "2ms" }"#,
+            r#"{ shape = "exponential", mean = "1ms", max = "2ms" }"#,
+        ]),
+        Kind::Replicas | Kind::ReplicasOr(_) => {
+            let others: Vec<String> = literal(&["1", r#""1..all""#, r#"["r1", "r2"]"#]);
+            [quoted(ROLES), others].concat()
+        }
+        Kind::Replica => quoted(&["r1"]),
+        Kind::Party => quoted(&["r1", "c1"]),
+        Kind::Client => quoted(&["c1"]),
+        Kind::Slots => quoted(&["0..3", "20..all"]),
+        Kind::Order => literal(&[r#"["r2", "r1"]"#]),
+        Kind::Clients => literal(&[r#"["c1"]"#]),
+        Kind::Parted => quoted(keywords!(Share)),
+        Kind::Core => literal(&[r#""majority""#, r#""all""#, "2", r#"["r1"]"#]),
+        Kind::Endings => quoted(keywords!(Ending)),
+        Kind::Groups => vec![format!(r#"[["r1", "c1"], {ROLES_OF_SIDES:?}]"#)],
+        Kind::Loose => literal(&[r#"["log-1#7+"]"#]),
+        Kind::Options | Kind::Matrix | Kind::Table(_) | Kind::Tables(_) => Vec::new(),
+    };
+    if key.kind.is_picked() {
+        samples.push(format!("{{ pick = [{}] }}", samples[0]));
+    }
+    samples
+}
+
+fn deserialize_file(text: &str) -> Result<FileForm, Problem> {
+    deserialize(&DeValue::parse(text).unwrap())
+}
+
+#[test]
+fn serde_structs_have_exactly_the_declared_keys() {
+    for (path, table) in all_tables() {
+        // Serde's error for an unknown field lists the fields of the struct.
+        let error = deserialize_file(&path.file(&["unknown = 1".to_owned()])).unwrap_err();
+        let fields: BTreeSet<&str> = error.wrong.help.split('`').skip(1).step_by(2).collect();
+        let mut keys: BTreeSet<&str> = table.keys.iter().map(|key| key.name).collect();
+        assert_eq!(keys.len(), table.keys.len(), "{path:?} has a key twice");
+        // The matrix is expanded before deserialization.
+        keys.remove(matrix::KEY);
+        assert_eq!(fields, keys, "{path:?}");
+    }
+}
+
+/// The keys of a distribution depend on each other; `samples` has the valid combinations.
+fn independent_tables() -> impl Iterator<Item = (KeyPath, &'static Table)> {
+    let tables = all_tables().into_iter();
+    tables.filter(|(_, table)| !std::ptr::eq(*table, &raw const DISTRIBUTION))
+}
+
+#[test]
+fn serde_structs_require_exactly_the_required_keys() {
+    // `FileForm` leaves its required keys to validation.
+    for (path, table) in independent_tables().skip(1) {
+        let minimal = path.file(&required_entries(table, ""));
+        assert_eq!(deserialize_file(&minimal).err(), None, "{minimal}");
+        for key in table.keys.iter().filter(|key| key.required) {
+            let incomplete = path.file(&required_entries(table, key.name));
+            assert!(deserialize_file(&incomplete).is_err(), "{incomplete}");
+        }
+    }
+}
+
+#[test]
+fn serde_structs_and_validation_accept_the_declared_values() {
+    let names = names();
+    for (path, table) in independent_tables() {
+        for key in table.keys {
+            for sample in samples(key) {
+                let text = path.file(&with(table, key.name, &sample));
+                let file = DeValue::parse(&text).unwrap();
+                let document = file.get_ref().as_table().unwrap();
+                let errors = spelling::check(document, &names, &Source::default());
+                assert_eq!(errors, [], "{text}");
+                assert_eq!(deserialize::<FileForm>(&file).err(), None, "{text}");
+            }
+        }
+    }
+}
+
+#[test]
+fn keys_without_picks_are_not_pickable_in_serde_structs() {
+    for (path, table) in independent_tables() {
+        let is_fixed = |key: &&Key| matches!(key.kind, Kind::Bool | Kind::Word(_) | Kind::Whole);
+        for key in table.keys.iter().filter(is_fixed) {
+            let pick = format!("{{ pick = [{}] }}", samples(key)[0]);
+            let text = path.file(&with(table, key.name, &pick));
+            assert!(deserialize_file(&text).is_err(), "{text}");
+        }
+    }
+}
+
+#[test]
+fn descriptions_are_sentences_and_explain_every_keyword() {
+    for (path, table) in all_tables() {
+        for key in table.keys {
+            let description = key.description();
+            let (name, summary) = (key.name, description.summary());
+            let first_word = summary.split(' ').next().unwrap();
+            assert!(
+                summary.starts_with(char::is_uppercase)
+                    && summary.ends_with('.')
+                    && !summary.starts_with("The same")
+                    && !["It", "Its", "This", "These", "They", "What"].contains(&first_word),
+                "{path:?} {name}: {summary}"
+            );
+            assert!(
+                !(key.required && description.default.is_some()),
+                "{path:?} {name} is required but has a default"
+            );
+            let words = match key.kind {
+                Kind::Word(words) | Kind::Words(words) => words,
+                Kind::Endings => keywords!(Ending),
+                _ => &[],
+            };
+            let values = description.values.iter();
+            let explained = values.filter_map(|value| value.split('`').nth(1));
+            let explained: BTreeSet<_> = explained.filter(|it| !it.starts_with('{')).collect();
+            assert_eq!(
+                explained,
+                words.iter().copied().collect(),
+                "{path:?} {name}"
+            );
+        }
+    }
+}
+
+#[test]
+fn every_action_has_an_example_that_uses_it() {
+    for key in STEP.keys.iter().filter(|key| key.verb) {
+        let example = key.description().example.unwrap_or_default();
+        let uses = |line: &str| line.starts_with(&format!("{} = ", key.name));
+        assert!(example.lines().any(uses), "{}", key.name);
+    }
+}
+
+#[test]
+fn plans_name_each_fault_by_its_key_and_descriptions_mark_instantaneous_faults() {
+    for key in FAULT_KEYS {
+        let description = key.description();
+        let loaded = load_example(description.example.as_ref().unwrap()).unwrap();
+        let scenario = &loaded[0].scenario;
+        let plan = draw(scenario, 1);
+        let Verb::Inject { fault, .. } = &plan.script[0].verb else {
+            panic!("the example of `{}` must start with the fault", key.name);
+        };
+        assert_eq!(fault.kind(), key.name);
+        assert_eq!(
+            description.summary().ends_with("Instantaneous."),
+            scenario.faults().next().unwrap().is_instant(),
+            "{}",
+            key.name
+        );
+    }
+}
+
+/// Returns the default of a key if it is a TOML value, which a remark in parentheses may follow.
+fn literal_default(key: &Key) -> Option<Value> {
+    let default = key.description().default?;
+    let (literal, rest) = default.strip_prefix('`')?.split_once('`')?;
+    (rest.is_empty() || rest.starts_with(" (")).then(|| literal.parse().unwrap())
+}
+
+/// Returns the first table at `path` in a file, and expands a fault's short form on the way.
+fn table_at<'a>(
+    value: &'a mut Value,
+    path: &[(&'static Table, &'static Key)],
+) -> Option<&'a mut toml::Table> {
+    let [(_, key), rest @ ..] = path else {
+        return value.as_table_mut();
+    };
+    let inner = value.get_mut(key.name)?;
+    if matches!(key.kind, Kind::ReplicasOr(_)) && !inner.is_table() {
+        *inner = Value::Table(
+            [("replicas".to_owned(), inner.clone())]
+                .into_iter()
+                .collect(),
+        );
+    }
+    match inner {
+        Value::Array(entries) => entries.iter_mut().find_map(|entry| table_at(entry, rest)),
+        other => table_at(other, rest),
+    }
+}
+
+#[test]
+fn stating_a_documented_default_does_not_change_the_plan() {
+    let names = names();
+    let plans = |file: &Value| -> [Plan; 3] {
+        let text = toml::to_string(file).unwrap();
+        let loaded = parse_with_warnings("safety/example", &text, &[], &names);
+        let loaded = loaded.unwrap_or_else(|error| panic!("{error}"));
+        [1, 2, 3].map(|seed| draw(&loaded[0].scenario, seed).without_lines())
+    };
+    // The examples of sections and actions supply the context in which each key is valid.
+    let keys = FILE.keys.iter().chain(STEP.keys);
+    let keys = keys.filter(|key| key.kind.table().is_some());
+    let examples: Vec<Value> = keys
+        .filter_map(|key| key.description().example)
+        .map(|example| Value::Table(complete(&example).parse().unwrap()))
+        .collect();
+    for (path, table) in all_tables() {
+        // The nemesis shares the tables of its faults with the script.
+        if path.0.len() > 2 && path.0[0].1.name == "nemesis" {
+            continue;
+        }
+        for key in table.keys {
+            let Some(default) = literal_default(key) else {
+                continue;
+            };
+            let without_key = examples.iter().cloned().find_map(|mut file| {
+                table_at(&mut file, &path.0)?.remove(key.name);
+                Some(file)
+            });
+            let mut file = without_key.unwrap_or_else(|| panic!("no example has {path:?}"));
+            let implicit = plans(&file);
+            let entries = table_at(&mut file, &path.0).unwrap();
+            entries.insert(key.name.to_owned(), default);
+            assert_eq!(plans(&file), implicit, "{path:?} {}", key.name);
+        }
+    }
+}
