@@ -1,31 +1,53 @@
-//! The engine under test, and the settings that it alone has.
+//! The raw `[subject]` section: the system under test and its engine-specific settings.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Deserialize;
+use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
 
-use crate::value::Choice;
+use crate::value::{Choice, Picks};
 
-/// The settings of `[subject]`, by name: each a word, or some to pick from.
+/// Engine-specific settings by name. Each is a word or a pick of words.
 pub type Own = BTreeMap<String, Choice<String>>;
 
-/// `subject = "raft"`, or `[subject]`.
+/// The value of `subject = "raft"`, or the `[subject]` section.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SubjectForm {
-    /// The engine under test; none: the usual one.
+    /// The name of the system under test. `None` means the default.
     pub name: Option<String>,
-    /// Its own settings.
+    /// The engine-specific settings.
     pub own: Own,
 }
 
-/// A word, or some to pick from.
-#[derive(Deserialize)]
-#[serde(untagged, deny_unknown_fields)]
-enum Words {
-    One(String),
-    Some { pick: Vec<String> },
+/// A word, or a pick of words.
+struct Words(Vec<String>);
+
+impl<'de> Deserialize<'de> for Words {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Reader;
+
+        impl<'de> Visitor<'de> for Reader {
+            type Value = Words;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a word, or a pick of words")
+            }
+
+            fn visit_str<E: Error>(self, word: &str) -> Result<Words, E> {
+                Ok(Words(vec![word.to_owned()]))
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Words, A::Error> {
+                Picks::deserialize(MapAccessDeserializer::new(map))?
+                    .into_options()
+                    .map(Words)
+            }
+        }
+
+        deserializer.deserialize_any(Reader)
+    }
 }
 
 impl<'de> Deserialize<'de> for SubjectForm {
@@ -36,7 +58,7 @@ impl<'de> Deserialize<'de> for SubjectForm {
             type Value = SubjectForm;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the name of an engine, or its settings")
+                f.write_str("the name of a system under test, or a table of its settings")
             }
 
             fn visit_str<E: Error>(self, name: &str) -> Result<SubjectForm, E> {
@@ -54,10 +76,7 @@ impl<'de> Deserialize<'de> for SubjectForm {
                         form.name = Some(map.next_value()?);
                         continue;
                     }
-                    let words = match map.next_value()? {
-                        Words::One(word) => vec![word],
-                        Words::Some { pick } => pick,
-                    };
+                    let Words(words) = map.next_value()?;
                     form.own.insert(key, Choice(words));
                 }
                 Ok(form)

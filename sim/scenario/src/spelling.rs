@@ -1,6 +1,8 @@
-//! Finds keys and names that do not exist, keys that are missing, and values that are none, by the
-//! vocabulary and before anything is made of them: so all are told at once, each in its place, with
-//! what was probably meant. Values are read here as their forms read them later.
+//! Validates each key and value of a document against the key table, before deserialization.
+//!
+//! Serde stops at the first error. This pass reports every unknown key, missing key, unknown name
+//! and invalid value at once, each with its span and a suggestion. It parses values with the same
+//! types that the raw tables use.
 
 use std::ops::Range;
 
@@ -9,18 +11,19 @@ use toml::de::{DeTable, DeValue};
 
 use crate::asking::{Endings, Slots};
 use crate::choices::loose::Loose;
+use crate::deserializer::{deserialize, integer};
 use crate::fault_form::Parted;
 use crate::form::Core;
+use crate::keys::{DISTRIBUTION, FILE, PICK, TIME};
 use crate::kinds::{ANY, Kinds};
 use crate::names::{Names, Naming};
 use crate::overrides::Party;
-use crate::problem::{Problem, Source};
+use crate::problem::{Problem, Source, sort_by_position};
 use crate::select::{CLIENTS_MAX, Clients, Member, Replica, Replicas, Select, client};
-use crate::value::{Choice, Shape, nearest};
-use crate::vocabulary::{Key, Kind, Table, read};
-use crate::words::{DISTRIBUTION, FILE, PICK, TIME};
+use crate::value::{Choice, Shape, did_you_mean, suggest};
+use crate::vocabulary::{Key, Kind, Table};
 
-/// All keys and names that do not exist, and keys that are missing.
+/// Returns the errors in the individual keys and values of a document, in source order.
 #[must_use]
 pub fn check(document: &DeTable<'_>, names: &Names, source: &Source) -> Vec<Problem> {
     check_with_warnings(document, names, source).0
@@ -32,7 +35,7 @@ pub(super) fn check_with_warnings(
     names: &Names,
     source: &Source,
 ) -> (Vec<Problem>, Vec<Problem>) {
-    let text = |table: &DeTable<'_>| {
+    let subject_name = |table: &DeTable<'_>| {
         let subject = table.get("subject").map(Spanned::get_ref)?;
         let section = subject.as_table();
         let name = section.map_or(Some(subject), |own| own.get("name").map(Spanned::get_ref));
@@ -43,24 +46,27 @@ pub(super) fn check_with_warnings(
     let mut speller = Speller {
         names,
         source,
-        subject: repro.and_then(text).or_else(|| text(document)),
-        pinned: repro.is_some(),
+        subject: repro
+            .and_then(subject_name)
+            .or_else(|| subject_name(document)),
+        is_reproducer: repro.is_some(),
         problems: Vec::new(),
         warnings: Vec::new(),
     };
     speller.walk(document, &FILE, None);
     let mut problems = speller.problems;
-    problems.sort_by_key(|problem| problem.place.as_ref().map_or(0, |place| place.start));
+    sort_by_position(&mut problems);
     (problems, speller.warnings)
 }
 
 struct Speller<'a> {
     names: &'a Names,
     source: &'a Source,
-    /// The engine under test; none: the usual one.
+    /// The system under test, if the file names one.
     subject: Option<String>,
-    /// This is a run that was, perhaps of a scenario of no engine.
-    pinned: bool,
+    /// A reproducer names its system even if its scenario did not, so it may still use the message
+    /// kinds and file names of other systems.
+    is_reproducer: bool,
     problems: Vec<Problem>,
     warnings: Vec<Problem>,
 }
@@ -85,7 +91,7 @@ impl Speller<'_> {
             .filter(|key| key.required && !table.contains_key(key.name))
         {
             let title = format!("the key `{}` is missing", key.name);
-            let help = format!("add `{} = ..`: {}", key.name, key.doc);
+            let help = format!("add `{} = ..`. {}", key.name, key.description().summary());
             self.problems.push(match place {
                 Some(place) => Problem::at(
                     place.clone(),
@@ -98,15 +104,14 @@ impl Speller<'_> {
         }
     }
 
-    /// Follows a value that is a table, or a list of tables, to its own keys; reads what is neither,
-    /// and looks names up.
+    /// Validates the value of the key `name`, recursing into tables, lists and picks.
     fn value_of(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: Kind) {
         let place = value.span();
         match (value.get_ref(), kind) {
             (DeValue::Datetime(date), _) => {
-                let title = format!("the date `{date}` does not belong here");
-                let help = format!("`{name}` takes no date: put a text into quotes");
-                self.wrong(place, title, "of another type", help);
+                let title = format!("the date `{date}` is not valid here");
+                let help = format!("`{name}` does not take a date: put a string in quotes");
+                self.wrong(place, title, "wrong type", help);
             }
             (
                 DeValue::Table(table),
@@ -139,7 +144,7 @@ impl Speller<'_> {
             }
             (DeValue::Array(list), Kind::Groups) => {
                 for member in list.iter().filter_map(|side| side.get_ref().as_array()) {
-                    member.iter().for_each(|one| self.reads::<Member>(one));
+                    member.iter().for_each(|entry| self.reads::<Member>(entry));
                 }
                 if list.iter().any(|side| !side.get_ref().is_array()) {
                     self.reads::<Vec<Vec<Member>>>(value);
@@ -148,12 +153,12 @@ impl Speller<'_> {
             (DeValue::Array(_), Kind::WordsOr(_, known)) if known.key("groups").is_some() => {
                 self.wrong(
                     place,
-                    format!("this is no value of `{name}`"),
-                    "sides without their key",
+                    format!("invalid value for `{name}`"),
+                    "a list of sides needs the key `groups`",
                     format!("write {name} = {{ groups = [[\"r1\", \"c1\"], [\"r2\", \"r3\"]] }}"),
                 );
             }
-            (DeValue::Array(list), Kind::Loose) => list.iter().for_each(|one| self.loose(one)),
+            (DeValue::Array(list), Kind::Loose) => list.iter().for_each(|entry| self.loose(entry)),
             (DeValue::Array(list), Kind::AllNamed(naming) | Kind::SomeNamed(naming)) => {
                 if list.is_empty() && matches!(kind, Kind::SomeNamed(_)) {
                     self.reads::<Kinds>(value);
@@ -190,7 +195,7 @@ impl Speller<'_> {
         }
     }
 
-    /// A value with nothing in it to follow.
+    /// Validates a value that has no nested keys.
     fn leaf(&mut self, name: &str, value: &Spanned<DeValue<'_>>, kind: Kind) {
         match kind {
             Kind::Text | Kind::FilePrefix | Kind::Named(_) | Kind::Digest => {
@@ -204,12 +209,13 @@ impl Speller<'_> {
                 self.word(name, value, words);
             }
             Kind::Sequence(words) => {
-                if read::<Vec<String>>(value).is_ok_and(|found| found == words) {
+                if deserialize::<Vec<String>>(value).is_ok_and(|found| found == words) {
                     return;
                 }
                 let words: Vec<String> = words.iter().map(|word| format!("\"{word}\"")).collect();
                 let help = format!("write [{}]", words.join(", "));
-                self.wrong(value.span(), "no such pair", "unknown", help);
+                let title = format!("invalid value for `{name}`");
+                self.wrong(value.span(), title, "not the allowed list", help);
             }
             Kind::Distribution => self.reads::<Shape>(value),
             Kind::Replicas | Kind::ReplicasOr(_) => self.reads::<Select>(value),
@@ -234,7 +240,7 @@ impl Speller<'_> {
             Kind::Core => self.reads::<Core>(value),
             Kind::Endings => self.reads::<Endings>(value),
             Kind::Groups => self.reads::<Vec<Vec<Member>>>(value),
-            // Bounds are looked at by who knows the key.
+            // `walk` checks the bounds of the key.
             Kind::Quantity(measure) | Kind::PerReplica(measure) => {
                 self.problems.extend((measure.read)(value).err());
                 if measure.is_percentage() {
@@ -242,25 +248,20 @@ impl Speller<'_> {
                 }
             }
             Kind::Whole => {
-                if whole(value.get_ref()).is_none() {
+                if integer(value.get_ref()).is_none() {
                     let help = "write it without a fraction, a unit or quotes: 3";
-                    self.wrong(
-                        value.span(),
-                        "this is no whole number",
-                        "not a number",
-                        help,
-                    );
+                    self.wrong(value.span(), "expected an integer", "not an integer", help);
                 }
             }
             Kind::Options | Kind::Matrix | Kind::Subject | Kind::Table(_) | Kind::Tables(_) => {}
         }
     }
 
-    /// The settings of the engine under test, and its name.
+    /// Validates the `[subject]` section.
     fn own(&mut self, own: &DeTable<'_>) {
         for (key, value) in own {
             let name = key.get_ref();
-            // An override is for the engine under test, and may come by a file that names another one.
+            // A `--set` argument applies to all files of a sweep, even those of other systems.
             let is_set = self.source.is_set(&key.span());
             let subject = self.subject.as_deref().filter(|_| !is_set);
             let known: Vec<_> = self.names.own(subject).collect();
@@ -270,21 +271,20 @@ impl Speller<'_> {
                 self.value_of(name, value, Kind::Words(setting.values));
             } else {
                 let names = known.iter().map(|setting| setting.name);
-                let meant = nearest(name, names.clone())
-                    .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+                let hint = suggest(name, names.clone());
                 let names: Vec<&str> = ["name"].into_iter().chain(names).collect();
                 let help = format!(
-                    "{meant}allowed: {}; what all engines have is in [engine]",
+                    "{hint}allowed: {}; settings common to all engines belong in [engine]",
                     names.join(", ")
                 );
                 let title = format!("unknown key `{name}`");
-                self.wrong(key.span(), title, "no setting of this engine", help);
+                self.wrong(key.span(), title, "not a setting of this engine", help);
             }
         }
     }
 
     fn reads<T: for<'de> serde::Deserialize<'de>>(&mut self, value: &Spanned<DeValue<'_>>) {
-        self.problems.extend(read::<T>(value).err());
+        self.problems.extend(deserialize::<T>(value).err());
     }
 
     fn wrong(
@@ -304,8 +304,8 @@ impl Speller<'_> {
             let help = format!("write one of {allowed}");
             self.wrong(
                 value.span(),
-                format!("this is no value of `{name}`"),
-                "unknown",
+                format!("invalid value for `{name}`"),
+                "not a string",
                 help,
             );
             return;
@@ -313,17 +313,16 @@ impl Speller<'_> {
         if words.contains(&text) {
             return;
         }
-        let meant = nearest(text, words.iter().copied())
-            .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+        let hint = suggest(text, words.iter().copied());
         self.wrong(
             value.span(),
-            format!("`{text}` is no value of `{name}`"),
-            "unknown",
-            format!("{meant}write one of {allowed}"),
+            format!("`{text}` is not a valid value for `{name}`"),
+            "unknown value",
+            format!("{hint}write one of {allowed}"),
         );
     }
 
-    /// `{ pick = [..] }`: each option is one that could stand alone.
+    /// Validates `{ pick = [..] }`. Each option must be a valid value of the key by itself.
     fn pick(&mut self, name: &str, table: &DeTable<'_>, kind: Kind, place: &Range<usize>) {
         self.walk(table, &PICK, Some(place));
         let Some(options) = table.get("pick") else {
@@ -332,8 +331,8 @@ impl Speller<'_> {
         match options.get_ref().as_array() {
             Some(list) if list.is_empty() => self.wrong(
                 options.span(),
-                "nothing to pick from",
-                "an empty list",
+                "`pick` has no options",
+                "empty list",
                 "write `{ pick = [..] }` with at least one value",
             ),
             Some(list) => {
@@ -343,7 +342,7 @@ impl Speller<'_> {
             }
             None => self.wrong(
                 options.span(),
-                "this is no list to pick from",
+                "`pick` needs a list",
                 "not a list",
                 "write `{ pick = [..] }`",
             ),
@@ -358,23 +357,23 @@ impl Speller<'_> {
                 }
                 _ => format!("write [[{name}]] on a line of its own, and its keys below"),
             };
-            (format!("`{name}` is a list of tables"), help)
+            (format!("`{name}` must be a list of tables"), help)
         } else if FILE
             .key(name)
             .is_some_and(|key| matches!(key.kind, Kind::Table(_)))
         {
             let help = format!("write [{name}] on a line of its own, and its keys below");
-            (format!("`{name}` is a section"), help)
+            (format!("`{name}` must be a section"), help)
         } else {
             (
-                format!("`{name}` is a table"),
+                format!("`{name}` must be a table"),
                 format!("write {name} = {{ KEY = VALUE }}"),
             )
         };
         self.wrong(place, title, "not a table", help);
     }
 
-    /// Something that a file's disk held.
+    /// Validates an entry of `strikes.keep`, which names an unsynced part of a file.
     fn loose(&mut self, value: &Spanned<DeValue<'_>>) {
         let before = self.problems.len();
         self.reads::<String>(value);
@@ -384,7 +383,7 @@ impl Speller<'_> {
         match Loose::try_from(text.to_owned()) {
             Err(help) => {
                 let (title, help) = help.split_once(": ").unwrap_or((&help, ""));
-                self.wrong(value.span(), title, "unknown", help);
+                self.wrong(value.span(), title, "invalid entry", help);
             }
             Ok(loose) if self.problems.len() == before => {
                 let unknown = self.file(loose.file.as_str(), value.span());
@@ -394,27 +393,26 @@ impl Speller<'_> {
         }
     }
 
-    /// Returns a problem if no file of the subject has this name or prefix.
+    /// Returns a problem if no file of the system under test has this name or prefix.
     fn file(&self, prefix: &str, place: Range<usize>) -> Option<Problem> {
         let known = self.names.files(self.subject.as_deref());
         let fits = |known: &str| known.starts_with(prefix) || prefix.starts_with(known);
-        // A scenario that names no engine may be one of the library.
-        let of_any = self.pinned || self.subject.is_none();
-        let library = self.names.files.iter().filter(|_| of_any);
+        // A scenario that names no system may be a built-in one, written for another engine.
+        let is_generic = self.is_reproducer || self.subject.is_none();
+        let library = self.names.files.iter().filter(|_| is_generic);
         if known.is_empty() || known.iter().chain(library).any(|known| fits(known)) {
             return None;
         }
-        let meant = nearest(prefix, known.iter().copied())
-            .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+        let hint = suggest(prefix, known.iter().copied());
         Some(Problem::at(
             place,
-            format!("no file of this engine begins with `{prefix}`"),
+            format!("no file of this engine starts with `{prefix}`"),
             "matches nothing",
-            format!("{meant}its files begin with {}", known.join(", ")),
+            format!("{hint}its file names start with {}", known.join(", ")),
         ))
     }
 
-    /// A number, or the ends of a quantity, within the bounds of its key.
+    /// Checks an integer, or both ends of a quantity, against the bounds of its key.
     fn bounded(&mut self, value: &Spanned<DeValue<'_>>, key: &Key) {
         let Some(bounds) = key.bounds else { return };
         let (low, high, shown) = match key.kind {
@@ -425,7 +423,7 @@ impl Speller<'_> {
                     (i128::from(low), i128::from(high), (first, last))
                 }
             },
-            _ => match whole(value.get_ref()) {
+            _ => match integer(value.get_ref()) {
                 None => return,
                 Some(number) => (number, number, (number.to_string(), number.to_string())),
             },
@@ -433,11 +431,11 @@ impl Speller<'_> {
         if bounds.min <= low && high <= bounds.max {
             return;
         }
-        let what = match shown {
+        let value_text = match shown {
             (low, high) if low == high => low,
             (low, high) => format!("{low} to {high}"),
         };
-        let title = format!("{what} is out of bounds");
+        let title = format!("{value_text} is out of bounds");
         self.wrong(value.span(), title, "out of bounds", bounds.help);
     }
 
@@ -447,9 +445,9 @@ impl Speller<'_> {
             self.problems.push(Problem::at(
                 place,
                 format!("`{digest}` is not a digest"),
-                "unreadable",
-                "a digest has 16 hexadecimal digits in lower case, as `synod replay` prints them: \
-                 leave it out, and none is compared",
+                "invalid digest",
+                "a digest is 16 lowercase hexadecimal digits, as `synod replay` prints it; remove \
+                 the key to skip the comparison",
             ));
         }
     }
@@ -463,17 +461,17 @@ impl Speller<'_> {
         also: &[&'static str],
     ) -> Option<Problem> {
         let mut known = self.names.of(naming, self.subject.as_deref());
-        // A scenario that names no engine may be run with any.
-        let any = self.subject.is_none() || (self.pinned && !known.is_empty());
+        // A scenario that names no system may run on any of them.
+        let any = self.subject.is_none() || (self.is_reproducer && !known.is_empty());
         if naming == Naming::Message && any {
             known = self.names.all(naming);
         }
         if known.is_empty() && naming == Naming::Bug {
             return Some(Problem::at(
                 place.clone(),
-                "in this engine no bug can be planted",
-                "no bugs",
-                "leave it out",
+                "this engine has no injectable bugs",
+                "unknown bug",
+                "remove `bug`",
             ));
         }
         if known.is_empty() {
@@ -484,17 +482,16 @@ impl Speller<'_> {
             return None;
         }
         known.sort_unstable();
-        let meant = nearest(name, known.iter().copied())
-            .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+        let hint = suggest(name, known.iter().copied());
         let all = match naming {
-            Naming::Bug => "`synod bugs list` shows all".to_owned(),
+            Naming::Bug => "`synod bugs list` lists all bugs".to_owned(),
             _ => format!("known: {}", known.join(", ")),
         };
         Some(Problem::at(
             place.clone(),
             format!("`{name}` is not {}", naming.what()),
-            "unknown",
-            format!("{meant}{all}"),
+            "unknown name",
+            format!("{hint}{all}"),
         ))
     }
 }
@@ -502,7 +499,7 @@ impl Speller<'_> {
 /// Warns about a probability without a unit: the author of `0.5` may have meant 50%.
 fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
     let text = value.get_ref().as_str().map(str::to_owned);
-    let text = text.or_else(|| whole(value.get_ref()).map(|number| number.to_string()))?;
+    let text = text.or_else(|| integer(value.get_ref()).map(|number| number.to_string()))?;
     let mut ends = text
         .split("..")
         .map(|end| end.trim_start_matches('=').trim());
@@ -512,25 +509,17 @@ fn implied_percent(value: &Spanned<DeValue<'_>>) -> Option<Problem> {
         value.span(),
         format!("`{bare}` is read as {bare}%"),
         "no unit",
-        format!("write \"{bare}%\" if that is meant"),
+        format!("write \"{bare}%\" to confirm the unit"),
     ))
-}
-
-/// The whole number that stands there.
-fn whole(value: &DeValue<'_>) -> Option<i128> {
-    let number = value.as_integer()?;
-    i128::from_str_radix(number.as_str(), number.radix()).ok()
 }
 
 fn unknown(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem {
     let text = name.get_ref();
-    let meant = known
-        .meant(text)
-        .map_or(String::new(), |meant| format!("did you mean `{meant}`? "));
+    let hint = did_you_mean(known.meant(text));
     let keys = known.names(false).join(", ");
     let allowed = if known.verbs {
         format!(
-            "verbs: {}; other keys: {keys}",
+            "actions: {}; other keys: {keys}",
             known.names(true).join(", ")
         )
     } else {
@@ -540,6 +529,6 @@ fn unknown(name: &Spanned<std::borrow::Cow<'_, str>>, known: &Table) -> Problem 
         name.span(),
         format!("unknown key `{text}`"),
         format!("not {}", known.what),
-        format!("{meant}{allowed}"),
+        format!("{hint}{allowed}"),
     )
 }
