@@ -24,3 +24,6 @@ pub mod signal;
 pub mod stability;
 pub mod suite;
 pub mod tallies;
+
+#[cfg(test)]
+mod tests;

@@ -41,3 +41,31 @@ pub(super) fn given_up(key: &[u8], reason: Exhausted) -> Closing {
         message,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use synod_reports::fingerprint::fingerprint;
+
+    #[test]
+    fn messages_keep_their_released_fingerprints() {
+        for (result, released) in [
+            (
+                broken(b"my key", None),
+                "no order of the operations on key my key explains what its clients saw",
+            ),
+            (
+                given_up(b"k1", Exhausted::Steps),
+                "the search for an order on key k1 gave up: it took more steps than its budget \
+                 allows; answers with a `place`, fewer clients or more keys make it short",
+            ),
+        ] {
+            let (Closing::Failed(Violation { check, message })
+            | Closing::Unknown { check, message }) = result
+            else {
+                panic!("expected a message like: {released}");
+            };
+            assert_eq!(fingerprint(check, &message), fingerprint(check, released));
+        }
+    }
+}
