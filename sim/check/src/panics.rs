@@ -1,5 +1,6 @@
-//! Catching a panic together with the place where it happened, without a word on standard error.
-//! Panics that nobody catches here are shown as ever.
+//! Catches a panic with its source location, without printing to standard error.
+//!
+//! A panic outside [`caught`] goes to the previously installed panic hook.
 
 use std::cell::RefCell;
 use std::panic::{self, AssertUnwindSafe, catch_unwind};
@@ -8,14 +9,15 @@ use std::sync::Once;
 /// A panic that was caught.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Caught {
-    /// What it said.
+    /// The panic message.
     pub message: String,
-    /// File and line.
+    /// The source location, as `file:line` with forward slashes.
     pub place: Option<String>,
 }
 
 thread_local! {
-    /// The place of the last panic, while somebody catches.
+    /// `Some` while this thread is inside `caught`. The inner value is the location of the last
+    /// panic.
     static CATCHING: RefCell<Option<Option<String>>> = const { RefCell::new(None) };
 }
 
@@ -28,15 +30,15 @@ impl std::fmt::Display for Caught {
     }
 }
 
-/// Runs something, and gives its panic with its place. What it was changing when it panicked may be
-/// half changed.
+/// Calls `run` and catches its panic. After a panic, state that `run` was changing may be
+/// inconsistent.
 ///
 /// # Errors
-/// The panic.
+/// Returns the panic's message and location.
 pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, Caught> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
-        let before = panic::take_hook();
+        let previous_hook = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             let catches = CATCHING.with_borrow_mut(|catching| {
                 let place = catching.as_mut()?;
@@ -46,7 +48,7 @@ pub fn caught<T>(run: impl FnOnce() -> T) -> Result<T, Caught> {
                 Some(())
             });
             if catches.is_none() {
-                before(info);
+                previous_hook(info);
             }
         }));
     });
@@ -70,10 +72,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn message_and_place_are_caught() {
+    fn message_and_location_are_caught() {
         let result =
             caught(|| assert_eq!(1, 1 + usize::from(std::hint::black_box(true)), "numbers"));
-        let caught = result.expect_err("it panics");
+        let caught = result.expect_err("the assertion fails");
         assert!(
             caught.message.contains("numbers")
                 && caught

@@ -1,5 +1,6 @@
-//! Agreement: no two replicas, and no two boots of one, ever take different values for chosen in a
-//! slot. From facts alone.
+//! The `agreement` check: all replicas commit the same value in a slot, also across restarts.
+//!
+//! **Needs:** instrumentation events ([`Fact::Chosen`] or [`Fact::Applied`]).
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -9,14 +10,14 @@ use crate::checkers::chunked::Chunked;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal};
 
-/// What was first reported of a slot.
+/// The first value that was committed in a slot, and the replica that reported it.
 #[derive(Clone, Copy, Default, Debug)]
 struct First {
     value: u64,
     by: Option<Node>,
 }
 
-/// The checker.
+/// Checks that all replicas commit the same value in a slot.
 #[derive(Clone, Debug)]
 pub struct Agreement {
     slots: Chunked<First>,
@@ -42,7 +43,7 @@ impl Checker for Agreement {
         };
         let Some(first) = self.slots.entry(*slot) else {
             return Err(format!(
-                "{node} knows a value of slot {slot}, which nobody can have reached"
+                "{node} committed slot {slot}, which is beyond any slot that a run can reach"
             ));
         };
         match first.by {
@@ -55,7 +56,9 @@ impl Checker for Agreement {
             Some(by) => {
                 self.checked += 1;
                 if first.value != *value {
-                    return Err(format!("{node} has another value in slot {slot} than {by}"));
+                    return Err(format!(
+                        "{node} committed a different value in slot {slot} than {by} did earlier"
+                    ));
                 }
             }
         }
@@ -76,12 +79,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_replicas_with_one_value_pass_and_with_two_fail() {
-        let ghost = Ghost::new(3, false);
+    fn equal_values_pass_and_different_values_fail() {
+        let model = Ghost::new(3, false);
         let mut agreement = Agreement::new(3);
-        let mut tell = |node, fact| agreement.hear(&ghost, &Signal::Fact(Node(node), &fact));
-        tell(0, Fact::Chosen { slot: 3, value: 7 }).unwrap();
-        tell(
+        let mut feed = |node, fact| agreement.hear(&model, &Signal::Fact(Node(node), &fact));
+        feed(0, Fact::Chosen { slot: 3, value: 7 }).unwrap();
+        feed(
             1,
             Fact::Applied {
                 slot: 3,
@@ -90,9 +93,9 @@ mod tests {
             },
         )
         .unwrap();
-        tell(1, Fact::Chosen { slot: 4, value: 8 }).unwrap();
+        feed(1, Fact::Chosen { slot: 4, value: 8 }).unwrap();
         assert_eq!(
-            tell(
+            feed(
                 2,
                 Fact::Applied {
                     slot: 4,
@@ -101,9 +104,9 @@ mod tests {
                 }
             )
             .unwrap_err(),
-            "r3 has another value in slot 4 than r2"
+            "r3 committed a different value in slot 4 than r2 did earlier"
         );
-        tell(
+        feed(
             2,
             Fact::Chosen {
                 slot: u64::MAX,

@@ -1,10 +1,14 @@
-//! One request, one answer: what a client hears of a request of its session, late or again, is what
-//! it heard first: the same result, at the same place. What was definitely refused is never done.
+//! The `answers` check: all replies to one request agree.
 //!
-//! And no session is said to be gone that nothing can have pushed out.
+//! A late or duplicate reply must carry the same result and log position as the first reply. A
+//! request that definitely failed never takes effect, and the reverse. A session must not expire
+//! while the session table cannot have been full.
 //!
-//! A read is not remembered by a session; asked twice, it may see two states, and only has to stay a
-//! read. Where there are no sessions a request may be done twice, and only a refusal binds.
+//! **Needs:** nothing (black-box).
+//!
+//! **Exceptions:** Sessions do not cache reads, so a retried read may return another value. Without
+//! sessions a request may be executed twice, so only a mix of success and definite failure is a
+//! violation.
 
 use synod_adapter::ids::Client;
 use synod_linearizability::history::operation::Return;
@@ -16,21 +20,21 @@ use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal};
 use crate::trace::event::Outcome;
 
-/// What was heard of a request.
+/// A summary of a reply.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 enum Heard {
-    /// Nothing.
+    /// No reply yet.
     #[default]
     Nothing,
-    /// It definitely did not take effect.
+    /// The request definitely did not take effect.
     Refused,
-    /// A value was read.
+    /// The request was a read and returned a value.
     Read,
-    /// It took effect with this result, by its hash, at this place.
+    /// The request took effect: the hash of its result, and its log position.
     Done(u64, Option<(u64, u16)>),
 }
 
-/// The checker.
+/// Checks that all replies to one request agree.
 #[derive(Clone, Debug)]
 pub struct Answers {
     heard: BySession<Heard>,
@@ -53,7 +57,8 @@ impl Checker for Answers {
         match *signal {
             Signal::Answered(client, request, outcome) => self.answered(client, request, outcome),
             Signal::SessionGone(client, session) => Err(format!(
-                "session {session} of {client} is said to be gone, and fewer were opened than are kept"
+                "{client} was told that its session {session} expired, although the session table \
+                 was never full"
             )),
             _ => Ok(()),
         }
@@ -84,24 +89,36 @@ impl Answers {
         let Some(first) = self.heard.entry(owner, sequence) else {
             return Ok(());
         };
-        let now = heard(outcome);
+        let reply = heard(outcome);
         if *first == Heard::Nothing {
-            *first = now;
+            *first = reply;
             return Ok(());
         }
         self.checked += 1;
-        let what = match (*first, now) {
-            (before, now) if before == now => return Ok(()),
-            (Heard::Refused, _) => "done, and it was definitely refused",
-            (_, Heard::Refused) => "definitely refused, and it was done",
+        let conflict = match (*first, reply) {
+            (first, reply) if first == reply => return Ok(()),
+            (Heard::Refused, _) => "first a definite failure, then success".to_owned(),
+            (_, Heard::Refused) => "first success, then a definite failure".to_owned(),
             _ if session == 0 => return Ok(()),
-            (Heard::Done(one, _), Heard::Done(other, _)) if one == other => "done at another place",
-            _ => "answered with another result",
+            (Heard::Done(one, before), Heard::Done(other, now)) if one == other => format!(
+                "first log position {}, then {}",
+                position_text(before),
+                position_text(now)
+            ),
+            _ => "the results differ".to_owned(),
         };
         Err(format!(
-            "request {sequence} of session {session} of {client} is {what}"
+            "{client} received conflicting replies to request {sequence} of session {session}: \
+             {conflict}"
         ))
     }
+}
+
+fn position_text(position: Option<(u64, u16)>) -> String {
+    position.map_or_else(
+        || "none".to_owned(),
+        |(slot, index)| format!("{slot}.{index}"),
+    )
 }
 
 fn heard(outcome: &Outcome) -> Heard {
@@ -149,32 +166,32 @@ mod tests {
         ok(value, (4, u16::MAX))
     }
 
-    /// What is found at the second answer to request 2, after others were answered.
+    /// Returns the finding for two replies to request 2, with replies to other requests in between.
     fn twice(session: u64, first: &Outcome, second: &Outcome) -> Finding {
-        let (ghost, mut answers) = (Ghost::new(3, false), Answers::new(3));
-        let mut tell = |client, session, sequence, outcome: &Outcome| {
+        let (model, mut answers) = (Ghost::new(3, false), Answers::new(3));
+        let mut feed = |client, session, sequence, outcome: &Outcome| {
             answers.hear(
-                &ghost,
+                &model,
                 &Signal::Answered(Client(client), (session, sequence), outcome),
             )
         };
-        tell(0, session, 2, first).unwrap();
-        tell(0, session, 3, second).unwrap();
-        tell(1, if session == 0 { 0 } else { session + 1 }, 2, second).unwrap();
-        let finding = tell(0, session, 2, second);
+        feed(0, session, 2, first).unwrap();
+        feed(0, session, 3, second).unwrap();
+        feed(1, if session == 0 { 0 } else { session + 1 }, 2, second).unwrap();
+        let finding = feed(0, session, 2, second);
         assert_eq!(answers.checked(), 1);
         finding
     }
 
     #[test]
-    fn a_session_is_not_gone_for_no_reason() {
-        let (ghost, mut answers) = (Ghost::new(3, false), Answers::new(3));
-        let finding = answers.hear(&ghost, &Signal::SessionGone(Client(1), 65536));
-        assert!(finding.is_err_and(|found| found.starts_with("session 65536 of c2 is said")));
+    fn unexplained_session_expiry_fails() {
+        let (model, mut answers) = (Ghost::new(3, false), Answers::new(3));
+        let finding = answers.hear(&model, &Signal::SessionGone(Client(1), 65536));
+        assert!(finding.is_err_and(|found| found.contains("its session 65536 expired")));
     }
 
     #[test]
-    fn the_same_answer_may_come_again() {
+    fn consistent_duplicate_replies_pass() {
         let done = ok(Return::Done, (4, 1));
         twice(9, &done, &done).unwrap();
         twice(9, &ok(saw("a"), (4, 1)), &ok(saw("a"), (4, 1))).unwrap();
@@ -183,22 +200,24 @@ mod tests {
     }
 
     #[test]
-    fn another_answer_is_found() {
+    fn conflicting_replies_fail() {
         let done = ok(Return::Done, (4, 1));
         let error = |first: &Outcome, second: &Outcome| twice(9, first, second).unwrap_err();
         assert_eq!(
             error(&done, &ok(Return::Done, (4, 2))),
-            "request 2 of session 9 of c1 is done at another place"
+            "c1 received conflicting replies to request 2 of session 9: first log position 4.1, \
+             then 4.2"
         );
         assert_eq!(
             error(&done, &ok(saw("a"), (4, 1))),
-            "request 2 of session 9 of c1 is answered with another result"
+            "c1 received conflicting replies to request 2 of session 9: the results differ"
         );
         error(&ok(saw("a"), (4, 1)), &ok(saw("b"), (4, 1)));
         error(&done, &read("a"));
         assert_eq!(
             error(&Outcome::Fail, &done),
-            "request 2 of session 9 of c1 is done, and it was definitely refused"
+            "c1 received conflicting replies to request 2 of session 9: first a definite failure, \
+             then success"
         );
         twice(0, &Outcome::Fail, &done).unwrap_err();
     }

@@ -1,11 +1,16 @@
-//! Exactly once as clients see it, without looking inside: on a key that sees appends and reads
-//! only, every value that is read is made of appended tags, each no more often than it was
-//! appended, and none is missing whose append had been acknowledged before the read began. A
-//! refused append never shows.
+//! The black-box part of the `exactly-once` check, for keys that see only appends and reads.
 //!
-//! It holds for tags of which none begins another; a key on which that fails, or on which anything
-//! but appends and reads is done, is left to the check of linearizability. A value that extends the
-//! one read before is read from there on, so the cost is that of the new tags.
+//! A *tag* is the byte string of one append. Every value that is read must consist of appended
+//! tags, each at most as often as it was appended. It must contain every tag whose append was
+//! acknowledged before the read began, and none whose append definitely failed.
+//!
+//! **Needs:** nothing (black-box).
+//!
+//! **Exceptions:** A value can be split into tags only if no tag is a prefix of another. A key that
+//! breaks this rule, or sees any other kind of operation, is left to the linearizability check.
+//!
+//! If a value extends the previously read one, only the suffix is parsed, so a read usually costs
+//! time in proportion to its new tags.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -16,18 +21,19 @@ use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use crate::checkers::signal::Finding;
 use crate::trace::event::Outcome;
 
-/// What is known of a tag.
+/// The counters of one tag.
 #[derive(Clone, Copy, Default, Debug)]
 struct Tag {
-    /// Appends of it that may have taken effect.
+    /// The number of appends of this tag that may have taken effect.
     appended: u32,
-    /// How often it is in the value that is being read.
+    /// The number of occurrences in the last value read. Valid only if `reading` equals that of the
+    /// key.
     seen: u32,
-    /// Which reading `seen` belongs to.
+    /// The parse generation in which `seen` was counted.
     reading: u64,
 }
 
-/// A key on which only appends and reads were done so far.
+/// The state of a key that has seen only appends and reads.
 #[derive(Clone, Default, Debug)]
 struct Key {
     tags: BTreeMap<Text, Tag>,
@@ -35,44 +41,46 @@ struct Key {
     acknowledged: Vec<Text>,
     /// The last value that was read.
     value: Text,
-    /// So many of the acknowledged tags are known to be in it.
+    /// The length of the prefix of `acknowledged` that is known to be in `value`.
     confirmed: usize,
+    /// The parse generation. It increases when a read does not extend `value`, which resets all
+    /// counts.
     reading: u64,
 }
 
-/// An operation under way.
+/// A pending operation.
 #[derive(Clone, Debug)]
 enum Open {
     Append {
         key: Text,
         tag: Text,
     },
-    /// With the number of acknowledged tags when it began.
+    /// A read, with the number of appends that were acknowledged before it was invoked.
     Get {
         key: Text,
         acknowledged: usize,
     },
 }
 
-/// All keys.
+/// Checks that every append takes effect exactly once.
 #[derive(Clone, Default, Debug)]
 pub struct Appends {
-    /// None: other things were done there.
+    /// The state of each key, or `None` if the key is no longer checked.
     keys: BTreeMap<Text, Option<Rc<Key>>>,
     open: Vec<(u32, Open)>,
-    /// Operations whose outcome was given up.
+    /// The operations with an unknown outcome, for which a late reply may still arrive.
     unknown: Vec<(u32, Open)>,
     checked: u64,
 }
 
 impl Appends {
-    /// How many reads were judged.
+    /// Returns the number of reads checked so far.
     #[must_use]
     pub const fn checked(&self) -> u64 {
         self.checked
     }
 
-    /// An operation started.
+    /// Records an invocation.
     pub fn invoked(&mut self, process: u32, call: &Call) {
         if !self.keys.contains_key(&call.key) {
             self.keys.insert(call.key.clone(), Some(Rc::default()));
@@ -102,10 +110,10 @@ impl Appends {
         }
     }
 
-    /// An operation ended.
+    /// Records a completion, and checks the value if the operation is a read.
     ///
     /// # Errors
-    /// What the value that was read shows too often, or lacks.
+    /// Returns the violation message if the value has an unknown, duplicate or missing tag.
     pub fn returned(&mut self, process: u32, outcome: &Outcome) -> Finding {
         let Some(at) = self.open.iter().position(|(open, _)| *open == process) else {
             return Ok(());
@@ -118,10 +126,10 @@ impl Appends {
         self.ended(open, outcome)
     }
 
-    /// An operation ended of which that was given up.
+    /// Like [`returned`](Self::returned), for a late reply to an operation with an unknown outcome.
     ///
     /// # Errors
-    /// What the value that was read shows too often, or lacks.
+    /// Returns the violation message if the value has an unknown, duplicate or missing tag.
     pub fn learned(&mut self, process: u32, outcome: &Outcome) -> Finding {
         match self.unknown.iter().position(|(known, _)| *known == process) {
             Some(at) => {
@@ -157,11 +165,8 @@ impl Appends {
                     self.checked += 1;
                     let value = value.clone().unwrap_or_default();
                     let found = Rc::make_mut(known).read(&value, acknowledged);
-                    return found.map_err(|what| {
-                        format!(
-                            "a read of key {} shows {what}",
-                            String::from_utf8_lossy(&key)
-                        )
+                    return found.map_err(|problem| {
+                        format!("a read of key {} {problem}", String::from_utf8_lossy(&key))
                     });
                 }
             }
@@ -172,14 +177,14 @@ impl Appends {
 }
 
 impl Key {
-    /// Counts an append; false when values can no longer be taken apart.
+    /// Counts an append. Returns `false` if values can no longer be split into tags unambiguously.
     fn append(&mut self, tag: &Text) -> bool {
         if let Some(known) = self.tags.get_mut(tag) {
             known.appended += 1;
             return true;
         }
-        // In a set where none begins another, only the neighbours can begin the new one or be begun
-        // by it.
+        // The existing tags are prefix-free, so only the two neighbours in sort order can be a
+        // prefix or an extension of the new tag.
         let before = self
             .tags
             .range::<[u8], _>((Bound::Unbounded, Bound::Excluded(&**tag)))
@@ -204,7 +209,8 @@ impl Key {
         true
     }
 
-    /// Takes a value apart. Some of the acknowledged tags, from the first on, must be in it.
+    /// Splits `value` into tags and checks them. The first `acknowledged` acknowledged tags must be
+    /// present. An error is the predicate of a sentence about the read.
     fn read(&mut self, value: &Text, acknowledged: usize) -> Finding {
         let mut rest = match value.strip_prefix(&*self.value) {
             Some(rest) => rest,
@@ -222,7 +228,7 @@ impl Key {
             let Some((text, tag, after)) =
                 tag.and_then(|(text, tag)| Some((text, tag, rest.strip_prefix(&**text)?)))
             else {
-                return Err("bytes that nobody appended".to_owned());
+                return Err("returned bytes that no client appended".to_owned());
             };
             rest = after;
             tag.seen = if tag.reading == self.reading {
@@ -234,7 +240,7 @@ impl Key {
             if tag.seen > tag.appended {
                 let text = String::from_utf8_lossy(text);
                 return Err(format!(
-                    "the tag {text} {} times, and it was appended {} times",
+                    "returned \"{text}\" more often than it was appended ({} read, {} appended)",
                     tag.seen, tag.appended
                 ));
             }
@@ -250,7 +256,8 @@ impl Key {
                 .is_some_and(|tag| tag.reading == self.reading && tag.seen > 0)
             {
                 return Err(format!(
-                    "no tag {}, and its append was acknowledged before",
+                    "did not return \"{}\", although that append was acknowledged before the read \
+                     began",
                     String::from_utf8_lossy(text)
                 ));
             }
@@ -304,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn each_tag_shows_once() {
+    fn duplicate_or_unknown_tag_fails() {
         let mut appends = Appends::default();
         get(&mut appends, "").unwrap();
         append(&mut appends, "a1;");
@@ -316,12 +323,12 @@ mod tests {
         let error = get(&mut appends.clone(), "a1;b1;a10;b1;").unwrap_err();
         assert_eq!(
             error,
-            "a read of key k shows the tag b1; 2 times, and it was appended 1 times"
+            "a read of key k returned \"b1;\" more often than it was appended (2 read, 1 appended)"
         );
         let error = get(&mut appends.clone(), "b1;b1;a1;a10;").unwrap_err();
-        assert!(error.contains("b1; 2 times"), "{error}");
+        assert!(error.contains("\"b1;\" more often"), "{error}");
         let error = get(&mut appends, "a1;b1;a10;x").unwrap_err();
-        assert!(error.contains("bytes that nobody appended"), "{error}");
+        assert!(error.contains("bytes that no client appended"), "{error}");
     }
 
     #[test]
@@ -333,7 +340,8 @@ mod tests {
         get(&mut appends.clone(), "").unwrap_err();
         assert_eq!(
             get(&mut appends.clone(), "a1;").unwrap_err(),
-            "a read of key k shows no tag b1;, and its append was acknowledged before"
+            "a read of key k did not return \"b1;\", although that append was acknowledged before \
+             the read began"
         );
         get(&mut appends, "a1;b1;").unwrap();
         ok(&mut appends.clone(), 3, Return::Value(Some(text("a1;")))).unwrap();
@@ -341,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_append_may_show_and_a_refused_one_must_not() {
+    fn unknown_append_may_be_read_but_failed_append_must_not() {
         let mut appends = Appends::default();
         call(&mut appends, 1, Action::Append(text("a;")));
         appends.returned(1, &Outcome::Unknown).unwrap();
@@ -353,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_comes_late_acknowledges() {
+    fn late_reply_counts_as_an_acknowledgement() {
         let done = |result| Outcome::Ok {
             result,
             place: None,
@@ -375,7 +383,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tag_that_was_appended_twice_may_show_twice() {
+    fn tag_appended_twice_may_be_read_twice() {
         let mut appends = Appends::default();
         append(&mut appends, "a;");
         append(&mut appends, "a;");
@@ -384,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_that_see_more_are_left_alone() {
+    fn key_with_other_operations_or_ambiguous_tags_is_skipped() {
         for spoil in [
             Action::Put(text("x")),
             Action::Delete,

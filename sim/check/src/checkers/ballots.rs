@@ -1,7 +1,12 @@
-//! Ballot order: a replica's promise never goes down, in memory, on the media, or over a restart; a
-//! ballot is led once, by its owner, and an owner leads ever higher ones.
+//! The `ballots` check: promises and leader ballots never go backwards.
 //!
-//! A promise that was in memory only may be forgotten by a restart; one that is durable may not.
+//! A replica's promise never decreases in memory, on disk, or across a restart. A replica leads
+//! only at its own ballots, and at a strictly higher one each time.
+//!
+//! **Needs:** instrumentation events for recovery, promises and leadership, or a disk reader for
+//! durable promises. Each input is checked if it is available.
+//!
+//! **Exceptions:** A restart may forget a promise that was only in memory.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::process::Durable;
@@ -10,18 +15,18 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
 
-/// One replica.
+/// The latest ballots of one replica.
 #[derive(Clone, Copy, Default, Debug)]
 struct Seen {
-    /// The promise in this boot, as far as facts tell.
+    /// The in-memory promise in the current boot, according to instrumentation events.
     memory: BallotWord,
-    /// What the media held last.
+    /// The last promise that became durable.
     durable: BallotWord,
-    /// The last ballot that it led, in any boot.
+    /// The last ballot at which the replica led, in any boot.
     led: BallotWord,
 }
 
-/// The checker.
+/// Checks that promises and leader ballots never go backwards.
 #[derive(Clone, Debug)]
 pub struct Ballots {
     nodes: Vec<Seen>,
@@ -48,7 +53,8 @@ impl Checker for Ballots {
                 let before = std::mem::replace(&mut seen.durable, ballot);
                 if ballot < before {
                     return Err(format!(
-                        "{node} replaces its durable promise {before} by {ballot}"
+                        "{node} overwrote its durable promise of ballot {before} with the lower \
+                         ballot {ballot}"
                     ));
                 }
             }
@@ -58,13 +64,15 @@ impl Checker for Ballots {
                 seen.memory = promised;
                 if promised < seen.durable {
                     return Err(format!(
-                        "{node} comes back with the promise {promised}, and {} is durable",
+                        "{node} restarted with a promise of ballot {promised}, although it had a \
+                         durable promise of the higher ballot {}",
                         seen.durable
                     ));
                 }
                 if promised < seen.led {
                     return Err(format!(
-                        "{node} comes back with the promise {promised}, and has led {}",
+                        "{node} restarted with a promise of ballot {promised}, although it had \
+                         been leader at the higher ballot {}",
                         seen.led
                     ));
                 }
@@ -75,7 +83,7 @@ impl Checker for Ballots {
                 let before = std::mem::replace(&mut seen.memory, ballot);
                 if ballot < before {
                     return Err(format!(
-                        "{node} lowers its promise from {before} to {ballot}"
+                        "{node} lowered its promise from ballot {before} to ballot {ballot}"
                     ));
                 }
             }
@@ -83,11 +91,16 @@ impl Checker for Ballots {
                 let (seen, ballot) = (of_node(&mut self.nodes, node)?, BallotWord::of(*ballot));
                 self.checked += 1;
                 if ballot.owner() != node {
-                    return Err(format!("{node} leads {ballot}, which is not its own"));
+                    return Err(format!(
+                        "{node} became leader at ballot {ballot}, which belongs to another replica"
+                    ));
                 }
                 let before = std::mem::replace(&mut seen.led, ballot);
                 if ballot <= before {
-                    return Err(format!("{node} leads {ballot} after {before}"));
+                    return Err(format!(
+                        "{node} became leader at ballot {ballot}, which is not higher than ballot \
+                         {before}, at which it had led before"
+                    ));
                 }
             }
             _ => {}
@@ -106,17 +119,17 @@ mod tests {
     use synod_adapter::ids::Node;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
-        let (ghost, mut ballots) = (Ghost::new(3, true), Ballots::new(3));
+        let (model, mut ballots) = (Ghost::new(3, true), Ballots::new(3));
         let (last, first) = signals.split_last().unwrap();
         for signal in first {
-            ballots.hear(&ghost, signal).unwrap();
+            ballots.hear(&model, signal).unwrap();
         }
-        ballots.hear(&ghost, last)
+        ballots.hear(&model, last)
     }
 
     const R1: Node = Node(0);
 
-    fn back(promised: (u64, u8)) -> Fact {
+    fn recovered(promised: (u64, u8)) -> Fact {
         Fact::Recovered {
             promised,
             chosen_below: 0,
@@ -125,19 +138,19 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_in_memory_may_be_forgotten_by_a_restart_only() {
+    fn only_a_restart_may_lower_an_in_memory_promise() {
         let [high, low] = [Fact::Promised((5, 1)), Fact::Promised((5, 0))];
         after(&[Signal::Fact(R1, &low), Signal::Fact(R1, &high)]).unwrap();
         after(&[
             Signal::Fact(R1, &high),
             Signal::Boot(R1),
-            Signal::Fact(R1, &back((5, 0))),
+            Signal::Fact(R1, &recovered((5, 0))),
             Signal::Fact(R1, &high),
         ])
         .unwrap();
         assert_eq!(
             after(&[Signal::Fact(R1, &high), Signal::Fact(R1, &low)]).unwrap_err(),
-            "r1 lowers its promise from 5.r2 to 5.r1"
+            "r1 lowered its promise from ballot 5.r2 to ballot 5.r1"
         );
     }
 
@@ -148,14 +161,14 @@ mod tests {
             Signal::Durable(R1, &low),
             Signal::Durable(R1, &high),
             Signal::Boot(R1),
-            Signal::Fact(R1, &back((5, 1))),
+            Signal::Fact(R1, &recovered((5, 1))),
         ])
         .unwrap();
         after(&[Signal::Durable(R1, &high), Signal::Durable(R1, &low)]).unwrap_err();
         after(&[
             Signal::Durable(R1, &high),
             Signal::Boot(R1),
-            Signal::Fact(R1, &back((5, 0))),
+            Signal::Fact(R1, &recovered((5, 0))),
         ])
         .unwrap_err();
     }
@@ -177,7 +190,7 @@ mod tests {
         after(&[Signal::Fact(R1, &Fact::Led((1, 1)))]).unwrap_err();
         after(&[
             Signal::Fact(R1, &Fact::Led((2, 0))),
-            Signal::Fact(R1, &back((1, 0))),
+            Signal::Fact(R1, &recovered((1, 0))),
         ])
         .unwrap_err();
     }

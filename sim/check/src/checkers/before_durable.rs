@@ -1,5 +1,9 @@
-//! No message before its durable record: a promise leaves a replica only when it is on its media,
-//! and so does word of a vote, which rests on a durable promise at least as high as well.
+//! The `before-durable` check: a replica sends a promise or acknowledges an accept only after the
+//! record is durable on its own disk.
+//!
+//! Acknowledging an accept also requires a durable promise of at least that ballot.
+//!
+//! **Needs:** a disk reader and a message reader.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Claim;
@@ -8,7 +12,7 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
 
-/// The checker.
+/// Checks that promises and accepts are durable before a message announces them.
 #[derive(Clone, Debug)]
 pub struct BeforeDurable {
     checked: u64,
@@ -23,23 +27,28 @@ impl Checker for BeforeDurable {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, ghost: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
         let Signal::Claim(node, claim) = *signal else {
             return Ok(());
         };
         match claim {
             Claim::Nothing | Claim::Proposal { .. } => Ok(()),
-            Claim::Promise(promise) => self.promised(ghost, node, BallotWord::of(promise.ballot)),
+            Claim::Promise(promise) => self.promised(
+                model,
+                node,
+                "sent a promise",
+                BallotWord::of(promise.ballot),
+            ),
             Claim::Votes(ballot, slots) => {
                 let ballot = BallotWord::of(*ballot);
-                self.promised(ghost, node, ballot)?;
+                self.promised(model, node, "acknowledged an accept", ballot)?;
                 match slots
                     .iter()
-                    .find(|slot| !ghost.tallies().voted(node, **slot, ballot))
+                    .find(|slot| !model.tallies().voted(node, **slot, ballot))
                 {
                     Some(slot) => Err(format!(
-                        "{node} says that it voted in slot {slot} at {ballot} before that vote is \
-                         durable"
+                        "{node} acknowledged its accept for slot {slot} at ballot {ballot} before \
+                         that accept was durable"
                     )),
                     None => Ok(()),
                 }
@@ -53,12 +62,15 @@ impl Checker for BeforeDurable {
 }
 
 impl BeforeDurable {
-    fn promised(&mut self, ghost: &Ghost, node: Node, ballot: BallotWord) -> Finding {
+    /// Checks that `node` has durably promised at least `ballot`. `action` names the sent message
+    /// in a violation message.
+    fn promised(&mut self, model: &Ghost, node: Node, action: &str, ballot: BallotWord) -> Finding {
         self.checked += 1;
-        let durable = ghost.promised(node);
+        let durable = model.promised(node);
         if durable < ballot {
             return Err(format!(
-                "{node} speaks for ballot {ballot} with the durable promise {durable}"
+                "{node} {action} for ballot {ballot} while its durable promise was only ballot \
+                 {durable}"
             ));
         }
         Ok(())
@@ -71,17 +83,17 @@ mod tests {
     use synod_adapter::process::{Durable, Promise};
 
     #[test]
-    fn a_promise_and_a_vote_leave_after_their_records() {
-        let (mut ghost, mut checker) = (Ghost::new(3, true), BeforeDurable::new(3));
-        let mut claim = |ghost: &Ghost, claim| checker.hear(ghost, &Signal::Claim(Node(0), &claim));
+    fn promise_and_accept_must_be_durable_before_they_are_sent() {
+        let (mut model, mut checker) = (Ghost::new(3, true), BeforeDurable::new(3));
+        let mut claim = |model: &Ghost, claim| checker.hear(model, &Signal::Claim(Node(0), &claim));
         let promise = Claim::Promise(Promise {
             ballot: (2, 0),
             ..Promise::default()
         });
         let votes = |slots: &[u64]| Claim::Votes((2, 0), slots.to_vec());
-        claim(&ghost, Claim::Nothing).unwrap();
-        claim(&ghost, promise.clone()).unwrap_err();
-        ghost
+        claim(&model, Claim::Nothing).unwrap();
+        claim(&model, promise.clone()).unwrap_err();
+        model
             .hear(&Signal::Durable(
                 Node(0),
                 &Durable::Vote {
@@ -92,19 +104,20 @@ mod tests {
             ))
             .unwrap();
         assert_eq!(
-            claim(&ghost, votes(&[0])).unwrap_err(),
-            "r1 speaks for ballot 2.r1 with the durable promise 0.r1"
+            claim(&model, votes(&[0])).unwrap_err(),
+            "r1 acknowledged an accept for ballot 2.r1 while its durable promise was only ballot \
+             0.r1"
         );
-        ghost
+        model
             .hear(&Signal::Durable(Node(0), &Durable::Promise((2, 0))))
             .unwrap();
-        claim(&ghost, promise).unwrap();
-        claim(&ghost, votes(&[0])).unwrap();
+        claim(&model, promise).unwrap();
+        claim(&model, votes(&[0])).unwrap();
         assert_eq!(
-            claim(&ghost, votes(&[0, 1])).unwrap_err(),
-            "r1 says that it voted in slot 1 at 2.r1 before that vote is durable"
+            claim(&model, votes(&[0, 1])).unwrap_err(),
+            "r1 acknowledged its accept for slot 1 at ballot 2.r1 before that accept was durable"
         );
-        ghost
+        model
             .hear(&Signal::Durable(
                 Node(0),
                 &Durable::Vote {
@@ -114,7 +127,7 @@ mod tests {
                 },
             ))
             .unwrap();
-        claim(&ghost, votes(&[1])).unwrap_err();
+        claim(&model, votes(&[1])).unwrap_err();
         assert_eq!(checker.checked(), 6);
     }
 }

@@ -1,56 +1,60 @@
-//! What a checker is. A new one is a file with one type that implements [`Checker`], and a line in
-//! `suite`.
+//! The [`Checker`] trait.
 //!
-//! A checker never influences a run, and it builds no text until something is wrong.
+//! To add a checker, implement the trait in a new file and add a line to the `checkers!` list in
+//! `suite.rs`. A checker must not influence the run. It is on the hot path, so it must not format
+//! any text until it finds a violation.
 
 use synod_adapter::ids::Node;
 
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal};
 
-/// One property.
+/// Checks one property of a run, one [`Signal`] at a time.
 pub trait Checker: Clone {
-    /// Its name in verdicts and on the command line.
+    /// The check's name in verdicts and on the command line.
     const NAME: &'static str;
 
-    /// The signals that it needs.
+    /// The kinds of signals that [`hear`](Self::hear) is called with.
     const HEARS: Hears;
 
-    /// Whether it asks the ghost, which then must be fed.
+    /// Whether the checker queries the reference model. If so, the suite keeps the model up to date
+    /// even when the `ghost` check is disabled.
     const ASKS_GHOST: bool = false;
 
-    /// Of these some have to be told, or it has nothing to judge.
+    /// The system under test must provide at least one of these kinds of signals, or the checker
+    /// has nothing to check.
     const NEEDS: Hears = if Self::ASKS_GHOST {
         Hears::MEDIA
     } else {
         Self::HEARS.within(Hears::SHOWN)
     };
 
-    /// Whether what it judges from clients alone is worth running by itself; then it hears nothing
-    /// but `CLIENTS`.
+    /// Whether the checker is useful as a black-box check. In that mode it receives only
+    /// [`Hears::CLIENTS`] signals.
     const CLIENT_VISIBLE: bool = false;
 
-    /// A checker for so many replicas that has seen nothing.
+    /// Creates the checker for a cluster of `replicas` replicas.
     fn new(replicas: u8) -> Self;
 
-    /// Judges a signal. The ghost has heard it already.
+    /// Checks one signal. The reference model has already processed the signal.
     ///
     /// # Errors
-    /// What is wrong.
-    fn hear(&mut self, ghost: &Ghost, signal: &Signal<'_>) -> Finding;
+    /// Returns the violation message.
+    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding;
 
-    /// Judges the end of the run: these replicas were healed and take part.
+    /// Checks the state at the end of the run. `ready_core` lists the replicas that were healed,
+    /// are ready, and had time to catch up.
     ///
     /// # Errors
-    /// What is wrong.
-    fn close(&mut self, _ghost: &Ghost, _ready_core: &[Node]) -> Finding {
+    /// Returns the violation message.
+    fn close(&mut self, _model: &Ghost, _ready_core: &[Node]) -> Finding {
         Ok(())
     }
 
-    /// How many times it really compared something.
+    /// Returns the number of comparisons made so far. Zero means that the check passed vacuously.
     fn checked(&self) -> u64;
 
-    /// The bytes that it accounts for beyond its own size, roughly.
+    /// Returns the checker's approximate heap usage in bytes, for the run's memory limit.
     fn bytes(&self) -> u64 {
         0
     }

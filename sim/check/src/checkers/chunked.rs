@@ -1,22 +1,22 @@
-//! Logs of small entries by dense index that copy cheaply: chunks behind `Rc`, copied when they
-//! are written after a fork.
+//! Copy-on-write tables for checker state, which make forking a run cheap.
 //!
-//! An index is input (a damaged or mutant subject may report any), so it is bounded: beyond
-//! [`BOUND`] nothing is stored and the caller is told.
+//! Entries are stored in chunks behind `Rc`, and a chunk is copied on its first write after a fork.
+//! Indices come from the system under test and may be arbitrary, so a write at or beyond [`BOUND`]
+//! is refused.
 
 use std::rc::Rc;
 
-/// Entries in a chunk.
+/// The number of entries in a chunk.
 const CHUNK: usize = 64;
 
-/// No index reaches this.
+/// The exclusive upper bound on indices.
 pub const BOUND: u64 = 1 << 26;
 
-/// Entries by index; those never written read as absent or as the default.
+/// A copy-on-write vector. An entry that was never written reads as absent or as the default value.
 #[derive(Clone, Debug)]
 pub struct Chunked<T> {
     chunks: Vec<Option<Rc<[T; CHUNK]>>>,
-    /// So many chunks at the front were forgotten.
+    /// The number of leading chunks that were dropped.
     forgotten: usize,
 }
 
@@ -35,14 +35,14 @@ fn split(index: u64) -> (usize, usize) {
 }
 
 impl<T: Clone + Default> Chunked<T> {
-    /// The entry, unless its chunk was never written or is forgotten.
+    /// Returns the entry at `index`, or `None` if its chunk was never written or was dropped.
     #[must_use]
     pub fn get(&self, index: u64) -> Option<&T> {
         let (chunk, place) = split(index);
         Some(&self.chunks.get(chunk)?.as_ref()?[place])
     }
 
-    /// The entry to write to; none at or beyond [`BOUND`].
+    /// Returns the entry at `index` for writing, or `None` at or beyond [`BOUND`].
     pub fn entry(&mut self, index: u64) -> Option<&mut T> {
         if index >= BOUND {
             return None;
@@ -56,8 +56,7 @@ impl<T: Clone + Default> Chunked<T> {
         Some(&mut Rc::make_mut(chunk)[place])
     }
 
-    /// The entries of these indices that were written, or lie in a chunk with one that was, in
-    /// order.
+    /// Iterates in order over the entries in `from..end`, skipping chunks that were never written.
     pub fn range(&self, from: u64, end: u64) -> impl Iterator<Item = (u64, &T)> {
         let ((first, _), (last, _)) = (split(from), split(end));
         let chunks = self.chunks.iter().enumerate();
@@ -69,7 +68,7 @@ impl<T: Clone + Default> Chunked<T> {
             .filter(move |(index, _)| (from..end).contains(index))
     }
 
-    /// Drops all chunks that lie wholly below the index. They read as absent afterwards.
+    /// Drops all chunks that lie wholly below `index`. Their entries then read as absent.
     pub fn forget_below(&mut self, index: u64) {
         let end = split(index).0.min(self.chunks.len());
         for chunk in self.chunks.iter_mut().take(end).skip(self.forgotten) {
@@ -78,7 +77,7 @@ impl<T: Clone + Default> Chunked<T> {
         self.forgotten = self.forgotten.max(end);
     }
 
-    /// The bytes of chunks that are held, shared or not.
+    /// Returns the heap usage in bytes, including chunks that are shared with copies.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         let held = self.chunks.iter().skip(self.forgotten).flatten().count();
@@ -86,7 +85,8 @@ impl<T: Clone + Default> Chunked<T> {
     }
 }
 
-/// Entries by session and sequence. Sessions are few and mostly come in order of their names.
+/// A copy-on-write table keyed by session and sequence number. A sorted vector suffices, because
+/// sessions are few and mostly appear in ascending order.
 #[derive(Clone, Debug)]
 pub struct BySession<T> {
     /// Sorted by session.
@@ -102,7 +102,7 @@ impl<T> Default for BySession<T> {
 }
 
 impl<T: Clone + Default> BySession<T> {
-    /// The entry to write to; none when the sequence is out of bounds.
+    /// Returns the entry for writing, or `None` if `sequence` is at or beyond [`BOUND`].
     pub fn entry(&mut self, session: u64, sequence: u64) -> Option<&mut T> {
         let at = match self
             .sessions
@@ -117,7 +117,7 @@ impl<T: Clone + Default> BySession<T> {
         self.sessions[at].1.entry(sequence)
     }
 
-    /// The bytes held, shared or not.
+    /// Returns the heap usage in bytes, including chunks that are shared with copies.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.sessions
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_copy_goes_its_own_way() {
+    fn writing_to_a_copy_leaves_the_original_unchanged() {
         let mut log = Chunked::<u64>::default();
         *log.entry(5).unwrap() = 1;
         let mut copy = log.clone();
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_forgotten_reads_as_absent_and_a_wild_index_is_refused() {
+    fn dropped_entries_are_absent_and_huge_indices_are_refused() {
         let mut log = Chunked::<u64>::default();
         for index in 0..200 {
             *log.entry(index).unwrap() = index;
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_skips_what_is_not_there() {
+    fn range_skips_missing_chunks() {
         let mut log = Chunked::<u64>::default();
         for index in [3, 63, 64, 500] {
             *log.entry(index).unwrap() = index;
@@ -182,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn sessions_are_apart() {
+    fn sessions_have_separate_entries() {
         let mut log = BySession::<u64>::default();
         *log.entry(9, 0).unwrap() = 1;
         *log.entry(3, 0).unwrap() = 2;

@@ -1,6 +1,10 @@
-//! Convergence: at the end of a run every replica that was healed and takes part has applied the
-//! same slots and has the same state. From facts alone; whoever ends the run gives them the time to
-//! catch up.
+//! The `convergence` check: at the end of a run, all healed and ready replicas have applied the
+//! same slots and have the same state. The run loop first gives them time to catch up.
+//!
+//! **Needs:** instrumentation events ([`Fact::Applied`], and [`Fact::Installed`] for snapshots).
+//!
+//! **Exceptions:** Nothing is compared if no replica reported applying anything in its current
+//! boot.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -9,16 +13,16 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal, of_node};
 
-/// What a replica has applied in its present boot.
+/// The applied prefix of a replica in its current boot.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 struct Reached {
-    /// The first slot that it has not applied.
+    /// The first slot that is not applied.
     below: u64,
-    /// The digest of its state, 0 when none was computed.
+    /// The state digest, or 0 if none was computed.
     state: u64,
 }
 
-/// The checker.
+/// Checks that the healed replicas end in the same state.
 #[derive(Clone, Debug)]
 pub struct Convergence {
     nodes: Vec<Reached>,
@@ -74,14 +78,15 @@ impl Checker for Convergence {
             self.checked += 1;
             if here.below != there.below {
                 return Err(format!(
-                    "{node} has applied the slots below {} at the end, and {other} those below {}",
+                    "the replicas did not converge: at the end of the run {node} had applied {} \
+                     slots and {other} had applied {}",
                     here.below, there.below
                 ));
             }
             if here.state != there.state {
                 return Err(format!(
-                    "{node} and {other} have applied the same slots and differ in their state at \
-                     the end"
+                    "the replicas did not converge: {node} and {other} applied the same slots but \
+                     ended in different states"
                 ));
             }
         }
@@ -98,11 +103,11 @@ mod tests {
     use super::*;
 
     fn end(applied: &[(u8, u64, u64)], core: &[u8]) -> (Finding, u64) {
-        let (ghost, mut convergence) = (Ghost::new(3, false), Convergence::new(3));
+        let (model, mut convergence) = (Ghost::new(3, false), Convergence::new(3));
         for &(node, slot, state) in applied {
             convergence
                 .hear(
-                    &ghost,
+                    &model,
                     &Signal::Fact(
                         Node(node),
                         &Fact::Applied {
@@ -115,11 +120,11 @@ mod tests {
                 .unwrap();
         }
         let core: Vec<_> = core.iter().copied().map(Node).collect();
-        (convergence.close(&ghost, &core), convergence.checked())
+        (convergence.close(&model, &core), convergence.checked())
     }
 
     #[test]
-    fn the_core_ends_equal() {
+    fn healed_replicas_must_end_in_the_same_state() {
         assert_eq!(
             end(&[(0, 7, 1), (1, 7, 1), (2, 3, 2)], &[0, 1]),
             (Ok(()), 1)
@@ -128,26 +133,28 @@ mod tests {
             end(&[(0, 7, 1), (1, 7, 1), (2, 3, 2)], &[0, 1, 2])
                 .0
                 .unwrap_err(),
-            "r3 has applied the slots below 4 at the end, and r1 those below 8"
+            "the replicas did not converge: at the end of the run r3 had applied 4 slots and r1 \
+             had applied 8"
         );
         assert_eq!(
             end(&[(0, 7, 1), (1, 7, 2)], &[0, 1]).0.unwrap_err(),
-            "r2 and r1 have applied the same slots and differ in their state at the end"
+            "the replicas did not converge: r2 and r1 applied the same slots but ended in \
+             different states"
         );
         assert_eq!(
             end(&[], &[0, 1]),
             (Ok(()), 0),
-            "without facts nothing is judged"
+            "nothing is compared without instrumentation events"
         );
     }
 
     #[test]
-    fn a_restart_starts_over() {
-        let (ghost, mut convergence) = (Ghost::new(2, false), Convergence::new(2));
+    fn restart_resets_the_applied_prefix() {
+        let (model, mut convergence) = (Ghost::new(2, false), Convergence::new(2));
         for node in [Node(0), Node(1)] {
             convergence
                 .hear(
-                    &ghost,
+                    &model,
                     &Signal::Fact(
                         node,
                         &Fact::Applied {
@@ -159,7 +166,7 @@ mod tests {
                 )
                 .unwrap();
         }
-        convergence.hear(&ghost, &Signal::Boot(Node(1))).unwrap();
-        convergence.close(&ghost, &[Node(0), Node(1)]).unwrap_err();
+        convergence.hear(&model, &Signal::Boot(Node(1))).unwrap();
+        convergence.close(&model, &[Node(0), Node(1)]).unwrap_err();
     }
 }

@@ -1,6 +1,10 @@
-//! Durability of what is acknowledged: when a reply leaves a replica, the slot that it rests on,
-//! and every slot below, is chosen on the media of a majority, as the ghost sees them at that
-//! instant. Reads rest on what they saw.
+//! The `durability` check: a replica replies to a client only after the request's slot, and every
+//! earlier slot, is chosen on the disks of a majority.
+//!
+//! For a read, the slot is the last one that the read saw. The check runs at the moment when the
+//! reply is sent.
+//!
+//! **Needs:** a disk reader and a message reader.
 
 use synod_adapter::process::Acknowledged;
 
@@ -8,7 +12,7 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal};
 
-/// The checker.
+/// Checks that a reply depends only on slots that a majority has on disk.
 #[derive(Clone, Debug)]
 pub struct Durability {
     checked: u64,
@@ -23,26 +27,26 @@ impl Checker for Durability {
         Self { checked: 0 }
     }
 
-    fn hear(&mut self, ghost: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
         let Signal::Acknowledged(node, acknowledged) = *signal else {
             return Ok(());
         };
-        if !ghost.reads_media() {
+        if !model.reads_media() {
             return Ok(());
         }
-        let (what, below) = match *acknowledged {
-            Acknowledged::Registered { slot } => ("a session", slot.saturating_add(1)),
+        let (request, below) = match *acknowledged {
+            Acknowledged::Registered { slot } => ("a session registration", slot.saturating_add(1)),
             Acknowledged::Done { slot, .. } => ("an operation", slot.saturating_add(1)),
             Acknowledged::Read { below } => ("a read", below),
         };
         self.checked += 1;
-        if below <= ghost.chosen_below() {
+        if below <= model.chosen_below() {
             return Ok(());
         }
         Err(format!(
-            "{node} acknowledges {what} of slot {}, and slot {} is not durably chosen",
+            "{node} replied to {request} at slot {} before a quorum had slot {} on disk",
             below - 1,
-            ghost.chosen_below()
+            model.chosen_below()
         ))
     }
 
@@ -58,10 +62,10 @@ mod tests {
     use synod_adapter::process::Durable;
 
     #[test]
-    fn a_reply_rests_on_a_majority_of_media() {
-        let (mut ghost, mut durability) = (Ghost::new(3, true), Durability::new(3));
-        let mut tell =
-            |ghost: &Ghost, what| durability.hear(ghost, &Signal::Acknowledged(Node(0), &what));
+    fn reply_needs_its_log_prefix_on_a_majority_of_disks() {
+        let (mut model, mut durability) = (Ghost::new(3, true), Durability::new(3));
+        let mut feed =
+            |model: &Ghost, reply| durability.hear(model, &Signal::Acknowledged(Node(0), &reply));
         let done = |slot| Acknowledged::Done {
             session: 1,
             sequence: 0,
@@ -70,7 +74,7 @@ mod tests {
             result: 0,
         };
         for (node, slot) in [(0, 0), (1, 0), (0, 2), (1, 2)] {
-            ghost
+            model
                 .hear(&Signal::Durable(
                     Node(node),
                     &Durable::Vote {
@@ -81,17 +85,17 @@ mod tests {
                 ))
                 .unwrap();
         }
-        tell(&ghost, done(0)).unwrap();
-        tell(&ghost, Acknowledged::Read { below: 0 }).unwrap();
-        tell(&ghost, Acknowledged::Read { below: 1 }).unwrap();
-        tell(&ghost, Acknowledged::Registered { slot: 0 }).unwrap();
+        feed(&model, done(0)).unwrap();
+        feed(&model, Acknowledged::Read { below: 0 }).unwrap();
+        feed(&model, Acknowledged::Read { below: 1 }).unwrap();
+        feed(&model, Acknowledged::Registered { slot: 0 }).unwrap();
         assert_eq!(
-            tell(&ghost, done(2)).unwrap_err(),
-            "r1 acknowledges an operation of slot 2, and slot 1 is not durably chosen"
+            feed(&model, done(2)).unwrap_err(),
+            "r1 replied to an operation at slot 2 before a quorum had slot 1 on disk"
         );
-        tell(&ghost, Acknowledged::Read { below: 2 }).unwrap_err();
-        tell(&ghost, Acknowledged::Registered { slot: 1 }).unwrap_err();
-        ghost
+        feed(&model, Acknowledged::Read { below: 2 }).unwrap_err();
+        feed(&model, Acknowledged::Registered { slot: 1 }).unwrap_err();
+        model
             .hear(&Signal::Durable(
                 Node(2),
                 &Durable::Vote {
@@ -101,7 +105,7 @@ mod tests {
                 },
             ))
             .unwrap();
-        tell(&ghost, done(1)).unwrap_err();
+        feed(&model, done(1)).unwrap_err();
         assert_eq!(durability.checked(), 8);
     }
 }

@@ -1,6 +1,10 @@
-//! Exactly once: a request of a session, by its sequence, is executed at one place of the log only,
-//! on all replicas and in all boots, and whatever acknowledges it names that place. From the
-//! clients alone: appended tags show once ([`appends`](crate::checkers::appends)).
+//! The `exactly-once` check: a request takes effect at only one log position.
+//!
+//! A request is identified by its session and sequence number. Every replica, in every boot, must
+//! execute it at the same position, and every reply must name that position.
+//!
+//! **Needs:** [`Fact::Executed`] events for executions, and a message reader for replies. The
+//! black-box part ([`appends`](crate::checkers::appends)) needs nothing.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -12,17 +16,17 @@ use crate::checkers::chunked::BySession;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal};
 
-/// A place of the log, and who first said so; the default is none.
+/// The first log position that was reported for a request, and the source of that report.
 #[derive(Clone, Copy, Default, Debug)]
 struct Place {
-    /// The slot + 1.
+    /// The slot + 1, or 0 if no position was reported.
     next: u64,
     index: u16,
     node: Node,
     did: Did,
 }
 
-/// What a replica did with a request.
+/// The way in which a replica reported a request's log position.
 #[derive(Clone, Copy, Default, Debug)]
 enum Did {
     #[default]
@@ -30,7 +34,16 @@ enum Did {
     Acknowledge,
 }
 
-/// The checker.
+impl Did {
+    const fn past_tense(self) -> &'static str {
+        match self {
+            Self::Execute => "executed",
+            Self::Acknowledge => "acknowledged",
+        }
+    }
+}
+
+/// Checks that a request takes effect at only one log position.
 #[derive(Clone, Debug)]
 pub struct ExactlyOnce {
     places: BySession<Place>,
@@ -110,13 +123,11 @@ impl ExactlyOnce {
             node,
             did,
         };
-        let verb = match did {
-            Did::Execute => "executes",
-            Did::Acknowledge => "acknowledges",
-        };
+        let verb = did.past_tense();
         let Some(place) = self.places.entry(session, sequence) else {
             return Err(format!(
-                "{node} {verb} request {sequence} of session {session}, which nobody can have made"
+                "{node} {verb} request {sequence} of session {session}, which is beyond any \
+                 request number that a run can reach"
             ));
         };
         if place.next == 0 {
@@ -127,13 +138,10 @@ impl ExactlyOnce {
         if (place.next, place.index) == (here.next, here.index) {
             return Ok(());
         }
-        let first = match place.did {
-            Did::Execute => "executed",
-            Did::Acknowledge => "acknowledged",
-        };
+        let first = place.did.past_tense();
         Err(format!(
-            "{node} {verb} request {sequence} of session {session} at place {slot}.{index}, and {} \
-             {first} it at {}.{}",
+            "{node} {verb} request {sequence} of session {session} at log position {slot}.{index}, \
+             but {} had already {first} it at position {}.{}",
             place.node,
             place.next - 1,
             place.index
@@ -155,23 +163,24 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_executed_at_one_place_everywhere() {
-        let (ghost, mut once) = (Ghost::new(3, false), ExactlyOnce::new(3));
-        let mut tell = |node, fact| once.hear(&ghost, &Signal::Fact(Node(node), &fact));
-        tell(0, executed(4, 1, 0)).unwrap();
-        tell(0, executed(4, 2, 1)).unwrap();
-        tell(1, executed(4, 1, 0)).unwrap();
+    fn request_has_one_log_position_on_all_replicas() {
+        let (model, mut once) = (Ghost::new(3, false), ExactlyOnce::new(3));
+        let mut feed = |node, fact| once.hear(&model, &Signal::Fact(Node(node), &fact));
+        feed(0, executed(4, 1, 0)).unwrap();
+        feed(0, executed(4, 2, 1)).unwrap();
+        feed(1, executed(4, 1, 0)).unwrap();
         assert_eq!(
-            tell(0, executed(7, 0, 0)).unwrap_err(),
-            "r1 executes request 0 of session 9 at place 7.0, and r1 executed it at 4.1"
+            feed(0, executed(7, 0, 0)).unwrap_err(),
+            "r1 executed request 0 of session 9 at log position 7.0, but r1 had already executed \
+             it at position 4.1"
         );
-        tell(2, executed(4, 3, 1)).unwrap_err();
-        tell(2, executed(4, 3, u64::MAX)).unwrap_err();
+        feed(2, executed(4, 3, 1)).unwrap_err();
+        feed(2, executed(4, 3, u64::MAX)).unwrap_err();
     }
 
     #[test]
-    fn the_reply_names_the_place() {
-        let (ghost, mut once) = (Ghost::new(3, false), ExactlyOnce::new(3));
+    fn reply_must_name_the_position_of_the_execution() {
+        let (model, mut once) = (Ghost::new(3, false), ExactlyOnce::new(3));
         let done = |slot| Acknowledged::Done {
             session: 9,
             sequence: 0,
@@ -179,21 +188,22 @@ mod tests {
             index: 1,
             result: 5,
         };
-        once.hear(&ghost, &Signal::Fact(Node(0), &executed(4, 1, 0)))
+        once.hear(&model, &Signal::Fact(Node(0), &executed(4, 1, 0)))
             .unwrap();
-        once.hear(&ghost, &Signal::Acknowledged(Node(1), &done(4)))
+        once.hear(&model, &Signal::Acknowledged(Node(1), &done(4)))
             .unwrap();
-        once.hear(&ghost, &Signal::Acknowledged(Node(1), &done(5)))
+        once.hear(&model, &Signal::Acknowledged(Node(1), &done(5)))
             .unwrap_err();
         assert_eq!(once.checked(), 2);
-        // One that was acknowledged before anybody told of it is held to that.
+        // A reply that precedes every execution event also fixes the position.
         let mut once = ExactlyOnce::new(3);
-        once.hear(&ghost, &Signal::Acknowledged(Node(1), &done(4)))
+        once.hear(&model, &Signal::Acknowledged(Node(1), &done(4)))
             .unwrap();
-        let error = once.hear(&ghost, &Signal::Fact(Node(0), &executed(6, 0, 0)));
+        let error = once.hear(&model, &Signal::Fact(Node(0), &executed(6, 0, 0)));
         assert_eq!(
             error.unwrap_err(),
-            "r1 executes request 0 of session 9 at place 6.0, and r2 acknowledged it at 4.1"
+            "r1 executed request 0 of session 9 at log position 6.0, but r2 had already \
+             acknowledged it at position 4.1"
         );
     }
 }

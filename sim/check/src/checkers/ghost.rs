@@ -1,18 +1,25 @@
-//! The ghost: Multi-Paxos as its definition has it, a couple of hundred lines, that computes what
-//! is *chosen* by itself.
+//! The `ghost` check: a reference model of Multi-Paxos, of which the run must be a legal execution.
 //!
-//! It is fed with what is on the media (votes and promises that a successful sync covered, read by
-//! code that the engine has no part in), with the promises and proposals that replicas send each
-//! other, and with what they say that they did. A value is chosen in a slot when a majority has a
-//! durable vote for it at one ballot. Every fact must be a legal step: nothing is learned that is
-//! not chosen, nobody leads without a quorum of promises, nobody votes below its promise.
+//! The model works out by itself which values are *chosen*: a value is chosen in a slot when a
+//! majority has a durable accept for it at one ballot. Other checkers query the result. The model
+//! checks that:
 //!
-//! What a node voted for may become durable after a higher promise did, when the vote was cast
-//! before it; so on the media the ghost judges the order of votes and promises only across boots.
-//! Within a boot `promises` does, off the media and what was sent. Facts are judged, and prove
-//! nothing: none of them makes a value proposed, voted for or chosen, or a check end.
+//! - a ballot has at most one value per slot;
+//! - once a value is chosen, no higher ballot has another value in that slot;
+//! - a replica commits and applies only chosen values;
+//! - a replica leads only after a majority has durably promised its ballot or a higher one;
+//! - a replica accepts only at a ballot that has a leader and is not below its own promise;
+//! - a restarted replica's promise is at least the ballot of its durable accepts;
+//! - no chosen value depends on an accept that a replica lost to log corruption.
 //!
-//! It leaves out the membership: the configuration is all replicas.
+//! **Needs:** a disk reader, which shares no code with the engine. A message reader adds the
+//! promises and proposals that were sent. Instrumentation events are checked but never trusted:
+//! none of them makes a value proposed, accepted or chosen.
+//!
+//! **Exceptions:** An accept made before a higher promise may reach the disk after that promise.
+//! The model therefore compares the order of the two on disk only across restarts, and the
+//! `promises` check covers a single boot. Membership is fixed: a quorum is a majority of all
+//! replicas.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -23,56 +30,58 @@ use crate::checkers::grants::Grants;
 use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
 use crate::checkers::tallies::{Refused, Tallies, Tally};
 
-/// A slot's chosen value; at no ballot: nothing is chosen.
+/// The chosen value of a slot.
 #[derive(Clone, Copy, Default, Debug)]
 struct Chosen {
-    /// The lowest ballot at which a majority was seen.
+    /// The lowest ballot at which a majority accepted the value, or `NONE` if no value is chosen.
     ballot: BallotWord,
     value: u64,
 }
 
-/// One replica as an acceptor.
+/// The acceptor state of one replica.
 #[derive(Clone, Copy, Default, Debug)]
 struct Acceptor {
     /// The highest durable promise.
     promised: BallotWord,
-    /// The highest ballot of a durable vote.
+    /// The highest ballot of a durable accept.
     voted: BallotWord,
-    /// The promise in memory, in this boot, as far as facts tell.
+    /// The in-memory promise in the current boot, according to instrumentation events.
     memory: BallotWord,
-    /// The durable promise at the end of this boot's recovery: no vote of this boot is below. None
-    /// until then.
+    /// The lowest ballot that a newly durable accept may have: the durable promise at the end of
+    /// this boot's recovery. `None` during recovery.
     floor: Option<BallotWord>,
-    /// The first floor since the power came on: no vote that waits in the page cache is below.
+    /// The first `floor` since power-on. It bounds every accept that is still in the page cache,
+    /// and becomes the `floor` at a power loss.
     first_floor: Option<BallotWord>,
-    /// It has repaired itself.
+    /// The accepts that the replica may have lost in its last completed repair.
     repaired: Option<Repaired>,
-    /// It has said that its log is damaged, and not that it is repaired: in this boot, or before.
+    /// Set while the replica has reported a corrupt log but not yet the end of the repair.
     repairs: Option<Said>,
-    /// Then it said that all that it lost is chosen.
+    /// Whether the replica reported, at the start of the repair, that all lost accepts were in
+    /// chosen slots.
     told: bool,
-    /// The snapshot of the slots below this one became durable during a repair, and no fact has said that the
-    /// repair is over.
+    /// The end (exclusive) of a snapshot that became durable during the unfinished repair.
     repair_snapshot: Option<u64>,
 }
 
-/// When something was said.
+/// Whether a repair began in the current boot or in an earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Said {
     Now,
     Before,
 }
 
-/// What a replica that has repaired itself may have lost: votes below this ballot, in slots from this one on.
+/// The accepts that a repaired replica may have lost: those below `ballot` in slots from `from` on.
 #[derive(Clone, Copy, Debug)]
 struct Repaired {
     ballot: BallotWord,
     from: u64,
-    /// Or it has lost none of them.
+    /// Whether the repair may instead have kept all of these accepts. They then still count towards
+    /// a quorum.
     perhaps: bool,
 }
 
-/// The definition, run beside the engine.
+/// The Multi-Paxos reference model.
 #[derive(Clone, Debug)]
 pub struct Ghost {
     acceptors: Vec<Acceptor>,
@@ -81,19 +90,19 @@ pub struct Ghost {
     grants: Grants,
     /// The first slot that is not known to be chosen.
     chosen_below: u64,
-    /// Ballots that were led, in order.
+    /// The ballots at which a replica became leader, sorted.
     led: Vec<BallotWord>,
-    /// Media are read: without them nothing is chosen.
+    /// Whether there is a disk reader. Without one, no value is ever known to be chosen.
     media: bool,
-    /// The vote that became durable last had been so before.
+    /// Whether the latest durable accept was already on that replica's disk.
     is_rewritten: bool,
     checked: u64,
 }
 
-/// Its name in verdicts.
+/// The check's name in verdicts and on the command line.
 pub const NAME: &str = "ghost";
 
-/// The signals that it needs.
+/// The kinds of signals that the reference model subscribes to.
 pub const HEARS: Hears = Hears::BOOTS
     .and(Hears::MEDIA)
     .and(Hears::CLAIMS)
@@ -104,8 +113,8 @@ pub const HEARS: Hears = Hears::BOOTS
     .and(Hears::APPLIED);
 
 impl Ghost {
-    /// The ghost of a cluster of so many replicas; `media` says whether durable votes and promises
-    /// will be told.
+    /// Creates the model of a cluster of `replicas` replicas. `media` is whether a disk reader will
+    /// report durable accepts and promises.
     #[must_use]
     pub fn new(replicas: u8, media: bool) -> Self {
         Self {
@@ -121,13 +130,13 @@ impl Ghost {
         }
     }
 
-    /// Whether media are read, so that what is chosen is known.
+    /// Returns whether there is a disk reader, so that the model knows which values are chosen.
     #[must_use]
     pub const fn reads_media(&self) -> bool {
         self.media
     }
 
-    /// The hash of the value that is chosen in the slot.
+    /// Returns the hash of the value that is chosen in `slot`.
     #[must_use]
     pub fn chosen(&self, slot: u64) -> Option<u64> {
         self.chosen
@@ -136,13 +145,13 @@ impl Ghost {
             .map(|chosen| chosen.value)
     }
 
-    /// The first slot that is not chosen.
+    /// Returns the first slot that is not chosen.
     #[must_use]
     pub const fn chosen_below(&self) -> u64 {
         self.chosen_below
     }
 
-    /// The highest promise that is durable at the node.
+    /// Returns the highest durable promise of `node`.
     #[must_use]
     pub fn promised(&self, node: Node) -> BallotWord {
         self.acceptors
@@ -150,31 +159,32 @@ impl Ghost {
             .map_or(BallotWord::NONE, |acceptor| acceptor.promised)
     }
 
-    /// Whether the durable vote that it has heard of last was on the media of that replica before.
+    /// Returns whether the latest durable accept was a rewrite of one already on that replica's
+    /// disk.
     #[must_use]
     pub const fn is_rewritten(&self) -> bool {
         self.is_rewritten
     }
 
-    /// What was proposed in each slot, and who voted for it durably.
+    /// Returns the proposals and durable accepts of all slots.
     #[must_use]
     pub const fn tallies(&self) -> &Tallies {
         &self.tallies
     }
 
-    /// The promises that were sent.
+    /// Returns the promises that were sent.
     #[must_use]
     pub const fn grants(&self) -> &Grants {
         &self.grants
     }
 
-    /// How many steps it judged.
+    /// Returns the number of steps checked so far.
     #[must_use]
     pub const fn checked(&self) -> u64 {
         self.checked
     }
 
-    /// The bytes that it holds, roughly.
+    /// Returns the model's approximate heap usage in bytes.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.chosen.bytes()
@@ -183,10 +193,10 @@ impl Ghost {
             + (self.led.len() * size_of::<BallotWord>()) as u64
     }
 
-    /// Takes a step.
+    /// Applies a signal to the model.
     ///
     /// # Errors
-    /// Why the step is not legal.
+    /// Returns the violation message if the signal is not a legal step of Multi-Paxos.
     pub fn hear(&mut self, signal: &Signal<'_>) -> Finding {
         match *signal {
             Signal::Boot(node) => {
@@ -207,7 +217,7 @@ impl Ghost {
                 }
             }
             Signal::PowerLost(node) => {
-                // What survives may have been written by any process since, and never synced.
+                // A surviving unsynced record may stem from any boot since power-on.
                 let acceptor = of_node(&mut self.acceptors, node)?;
                 acceptor.floor = acceptor.first_floor.take();
                 Ok(())
@@ -248,21 +258,22 @@ impl Ghost {
                     value,
                 },
             ) => self
-                .propose(node, "proposes", *slot, BallotWord::of(*ballot), *value)
+                .propose(node, "proposed", *slot, BallotWord::of(*ballot), *value)
                 .map(|_| ()),
             Signal::Fact(node, fact) => self.fact(node, fact),
             _ => Ok(()),
         }
     }
 
-    /// A vote is durable.
+    /// Records an accept that became durable.
     fn vote(&mut self, node: Node, slot: u64, ballot: BallotWord, value: u64) -> Finding {
         let acceptor = of_node(&mut self.acceptors, node)?;
         acceptor.voted = acceptor.voted.max(ballot);
-        // What is left of a damaged log is written again, and may not have been durable before.
+        // A repair rewrites the intact part of the log, including old accepts that were not yet
+        // durable.
         let floor = acceptor.floor.filter(|_| acceptor.repairs.is_none());
         let quorum = self.acceptors.len() as u32 / 2 + 1;
-        let tally = self.propose(node, "votes for", slot, ballot, value)?;
+        let tally = self.propose(node, "accepted", slot, ballot, value)?;
         let bit = 1 << node.0;
         let (before, voters) = (tally.voters, tally.voters | bit);
         tally.voters = voters;
@@ -276,14 +287,15 @@ impl Ghost {
         }
         match floor {
             Some(floor) if ballot < floor => Err(format!(
-                "{node} voted in slot {slot} at {ballot}, below {floor}, which it had promised \
-                 before it booted"
+                "{node} accepted slot {slot} at ballot {ballot}, although it had promised the \
+                 higher ballot {floor} before it restarted"
             )),
             _ => Ok(()),
         }
     }
 
-    /// A quorum voted for a value: none of it had lost its vote when it became a witness again.
+    /// Checks that `voters` is still a quorum without the replicas that may have lost this accept
+    /// in a repair.
     fn rests_on_nothing_lost(
         &self,
         slot: u64,
@@ -299,14 +311,15 @@ impl Ghost {
         let lost: Vec<Node> = nodes.filter(has_lost).collect();
         match lost.first() {
             Some(first) if voters.count_ones() - (lost.len() as u32) < quorum => Err(format!(
-                "slot {slot} is chosen at {ballot} with the vote of {first}, which had a damaged log and may \
-                 have lost it"
+                "slot {slot} was chosen at ballot {ballot} by a quorum that depends on an accept \
+                 that {first} may have lost when its log was corrupted"
             )),
             _ => Ok(()),
         }
     }
 
-    /// A value is proposed, or somebody votes for it durably: the tally of its ballot.
+    /// Records that a value was proposed or durably accepted, and returns the tally of its ballot.
+    /// `verb` names the action in a violation message.
     fn propose(
         &mut self,
         node: Node,
@@ -321,13 +334,16 @@ impl Ghost {
             .entry(slot, ballot, value)
             .map_err(|refused| match refused {
                 Refused::OutOfReach => {
-                    format!("{node} {verb} a value in slot {slot}, which nobody can have reached")
+                    format!(
+                        "{node} {verb} a value for slot {slot}, which is beyond any slot that a \
+                         run can reach"
+                    )
                 }
-                Refused::AnotherValue => second_value(node, slot, ballot),
+                Refused::AnotherValue => second_value(node, verb, slot, ballot),
             })
     }
 
-    /// Above the ballot at which a value was chosen there is no other one.
+    /// Checks that a ballot above the one at which the slot was chosen carries the chosen value.
     fn goes_with_what_is_chosen(
         &self,
         node: Node,
@@ -343,8 +359,8 @@ impl Ghost {
                     && value != chosen.value =>
             {
                 Err(format!(
-                    "{node} {verb} another value in slot {slot} at {ballot} than the one chosen \
-                     at {}",
+                    "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different \
+                     value was already chosen at ballot {}",
                     chosen.ballot
                 ))
             }
@@ -352,7 +368,7 @@ impl Ghost {
         }
     }
 
-    /// A majority voted for the value at the ballot.
+    /// Records that a majority has durably accepted `value` at `ballot`.
     fn choose(&mut self, slot: u64, ballot: BallotWord, value: u64) -> Finding {
         let Some(chosen) = self.chosen.entry(slot) else {
             return Ok(());
@@ -360,7 +376,8 @@ impl Ghost {
         let first = chosen.ballot == BallotWord::NONE;
         if !first && chosen.value != value {
             return Err(format!(
-                "two values are chosen in slot {slot}, at {} and at {ballot}",
+                "two different values were chosen for slot {slot}, at ballot {} and at ballot \
+                 {ballot}",
                 chosen.ballot
             ));
         }
@@ -375,7 +392,8 @@ impl Ghost {
             .find(|tally| tally.ballot > ballot && tally.value != value)
         {
             return Err(format!(
-                "slot {slot} is chosen at {ballot}, and another value is proposed at {}",
+                "a value was chosen for slot {slot} at ballot {ballot}, but a different value had \
+                 been proposed at the higher ballot {}",
                 other.ballot
             ));
         }
@@ -385,7 +403,7 @@ impl Ghost {
         Ok(())
     }
 
-    /// A replica says that it did something.
+    /// Checks an instrumentation event.
     fn fact(&mut self, node: Node, fact: &Fact) -> Finding {
         match *fact {
             Fact::Recovered {
@@ -404,8 +422,8 @@ impl Ghost {
                 value,
             } => self.cast(node, slot, BallotWord::of(ballot), value),
             Fact::Led(ballot) => self.lead(node, BallotWord::of(ballot)),
-            Fact::Chosen { slot, value } => self.learned(node, slot, value, "takes for chosen"),
-            Fact::Applied { slot, value, .. } => self.learned(node, slot, value, "applies"),
+            Fact::Chosen { slot, value } => self.learned(node, slot, value, "committed"),
+            Fact::Applied { slot, value, .. } => self.learned(node, slot, value, "applied"),
             Fact::Repairs { is_chosen } => {
                 let finding = match of_node(&mut self.acceptors, node)?.repairs {
                     Some(Said::Before) => self.close_earlier_repair(node),
@@ -436,24 +454,26 @@ impl Ghost {
         self.checked += 1;
         if promised < acceptor.voted {
             return Err(format!(
-                "{node} comes back with the promise {promised}, and has voted at {}",
+                "{node} restarted with a promise of ballot {promised}, although it had accepted a \
+                 value at the higher ballot {}",
                 acceptor.voted
             ));
         }
         if chosen_below > self.chosen_below {
             return Err(format!(
-                "{node} comes back taking slot {} for chosen, and it is not",
+                "{node} restarted with slot {} marked as committed, but no quorum has it on disk",
                 self.chosen_below
             ));
         }
         Ok(())
     }
 
-    /// A replica crashed during a repair and has booted again.
+    /// Ends a repair that a crash interrupted, once the replica has booted again.
     ///
-    /// Without a durable snapshot the repair has no effect, and excuses no missing vote. With one it was
-    /// complete. The lost votes were at the replica's promise or below, so the first higher leader bounds
-    /// them. If the log had shown them all to be in chosen slots, the repair may not have needed that leader.
+    /// Without a durable snapshot the repair had no effect and excuses no missing accept. With one,
+    /// the repair was complete. The lost accepts were at or below the replica's promise, so the
+    /// first leader with a higher ballot bounds them. If the log showed that they were all in
+    /// chosen slots, the repair may not have needed that leader.
     fn close_earlier_repair(&mut self, node: Node) -> Finding {
         let acceptor = of_node(&mut self.acceptors, node)?;
         acceptor.repairs = None;
@@ -474,8 +494,12 @@ impl Ghost {
         above.map_or(Ok(()), |ballot| self.repaired(node, ballot, from))
     }
 
-    /// A replica that may have lost votes counts again: nothing may rest on them. Without a ballot its log has told
-    /// of what slots they were, and they are chosen: then it leaves out nothing.
+    /// Checks the end of a repair, after which the replica counts towards quorums again. No chosen
+    /// value may depend on the accepts that it lost.
+    ///
+    /// `ballot` is that of the leader which the repair relied on, and the replica has recovered all
+    /// slots below `below`. A `ballot` of `NONE` means that the log itself showed the lost accepts
+    /// to be in those slots. The slots must then be chosen, and no missing accept is excused.
     fn repaired(&mut self, node: Node, ballot: BallotWord, below: u64) -> Finding {
         self.checked += 1;
         let chosen_below = self.chosen_below;
@@ -484,7 +508,8 @@ impl Ghost {
         if ballot == BallotWord::NONE {
             return if below > chosen_below {
                 Err(format!(
-                    "{node} had a damaged log and takes slot {chosen_below} for chosen, and it is not"
+                    "{node} repaired its corrupt log and marked slot {chosen_below} as committed, \
+                     but no quorum has it on disk"
                 ))
             } else {
                 Ok(())
@@ -497,24 +522,27 @@ impl Ghost {
         });
         if acceptor.promised >= ballot {
             return Err(format!(
-                "{node} is repaired by {ballot}, whose quorum may have counted on it: it had promised {}",
+                "{node} repaired its corrupt log from the leader of ballot {ballot}, but it had \
+                 promised ballot {}, so that leader's quorum may have relied on its lost accepts",
                 acceptor.promised
             ));
         }
-        let rests = |(_, chosen): &(u64, &Chosen)| {
+        let is_chosen_earlier = |(_, chosen): &(u64, &Chosen)| {
             chosen.ballot > BallotWord::NONE && chosen.ballot < ballot
         };
-        match self.chosen.range(below, u64::MAX).find(rests) {
+        match self.chosen.range(below, u64::MAX).find(is_chosen_earlier) {
             Some((slot, chosen)) => Err(format!(
-                "{node} had a damaged log and is taken for a witness again by {ballot}, with all slots below \
-                 {below}, and slot {slot} was chosen at {}",
+                "{node} rejoined quorums after repairing its corrupt log from the leader of ballot \
+                 {ballot}, but it recovered only the slots below {below} and may have lost its \
+                 accept for slot {slot}, which was chosen at ballot {}",
                 chosen.ballot
             )),
             None => Ok(()),
         }
     }
 
-    /// Whether the node may have lost its vote in the slot at this ballot, with nothing resting on it.
+    /// Returns whether a completed repair excuses `node` for losing its accept for `slot` at
+    /// `ballot`.
     #[must_use]
     pub fn may_have_lost(&self, node: Node, slot: u64, ballot: BallotWord) -> bool {
         self.lost(node, slot, ballot).is_some()
@@ -522,34 +550,38 @@ impl Ghost {
 
     fn lost(&self, node: Node, slot: u64, ballot: BallotWord) -> Option<Repaired> {
         let acceptor = self.acceptors.get(usize::from(node.0))?;
-        let is_it = |lost: &Repaired| ballot < lost.ballot && slot >= lost.from;
-        acceptor.repaired.filter(is_it)
+        let covers = |lost: &Repaired| ballot < lost.ballot && slot >= lost.from;
+        acceptor.repaired.filter(covers)
     }
 
-    /// A vote was cast in memory.
+    /// Checks an accept that a replica reported making in memory.
     fn cast(&mut self, node: Node, slot: u64, ballot: BallotWord, value: u64) -> Finding {
         let acceptor = of_node(&mut self.acceptors, node)?;
         let memory = acceptor.memory;
         acceptor.memory = memory.max(ballot);
         if ballot < memory {
             return Err(format!(
-                "{node} votes in slot {slot} at {ballot}, below its promise {memory}"
+                "{node} accepted slot {slot} at ballot {ballot}, although it had promised the \
+                 higher ballot {memory}"
             ));
         }
         if self.led.binary_search(&ballot).is_err() {
             return Err(format!(
-                "{node} votes in slot {slot} at {ballot}, which nobody leads"
+                "{node} accepted slot {slot} at ballot {ballot}, but no replica had become leader \
+                 at that ballot"
             ));
         }
         self.checked += 1;
-        self.goes_with_what_is_chosen(node, "votes for", slot, ballot, value)?;
+        self.goes_with_what_is_chosen(node, "accepted", slot, ballot, value)?;
         match self.tallies.proposed(slot, ballot) {
-            Some(proposed) if proposed != value => Err(second_value(node, slot, ballot)),
+            Some(proposed) if proposed != value => {
+                Err(second_value(node, "accepted", slot, ballot))
+            }
             _ => Ok(()),
         }
     }
 
-    /// Phase 1 of the ballot is complete.
+    /// Checks a replica's report that it completed phase 1 at `ballot`.
     fn lead(&mut self, node: Node, ballot: BallotWord) -> Finding {
         self.checked += 1;
         if let Err(at) = self.led.binary_search(&ballot) {
@@ -562,13 +594,15 @@ impl Ghost {
             .count();
         if self.media && promised <= self.acceptors.len() / 2 {
             return Err(format!(
-                "{node} leads {ballot} with durable promises of {promised} of {} replicas",
+                "{node} became leader at ballot {ballot} without a quorum: only {promised} of {} \
+                 replicas had a durable promise of that ballot or higher",
                 self.acceptors.len()
             ));
         }
         Ok(())
     }
 
+    /// Checks that a value which a replica committed or applied is the chosen one.
     fn learned(&mut self, node: Node, slot: u64, value: u64, verb: &str) -> Finding {
         if !self.media {
             return Ok(());
@@ -577,17 +611,20 @@ impl Ghost {
         match self.chosen(slot) {
             Some(chosen) if chosen == value => Ok(()),
             Some(_) => Err(format!(
-                "{node} {verb} another value in slot {slot} than the one that is chosen"
+                "{node} {verb} a value for slot {slot}, but a quorum has a different value on disk"
             )),
             None => Err(format!(
-                "{node} {verb} a value in slot {slot}, where nothing is chosen"
+                "{node} {verb} slot {slot}, but no quorum has it on disk"
             )),
         }
     }
 }
 
-fn second_value(node: Node, slot: u64, ballot: BallotWord) -> String {
-    format!("slot {slot} has two values at ballot {ballot}, the second one by {node}")
+fn second_value(node: Node, verb: &str, slot: u64, ballot: BallotWord) -> String {
+    format!(
+        "{node} {verb} a value for slot {slot} at ballot {ballot}, but a different value had been \
+         proposed at the same ballot"
+    )
 }
 
 #[cfg(test)]

@@ -1,9 +1,11 @@
-//! The promises that replicas have sent, which bind them, and those of them that came to their
-//! candidate, on which its proposals rest.
+//! The reference model's record of the promises (phase 1b messages) that were sent and received.
 //!
-//! A candidate never goes back to a lower ballot, so of each replica only the highest ballot that it
-//! was promised is kept. A page that is sent again and says the same is kept once; it may say
-//! something else, when a vote in it was not durable and a crash has taken it.
+//! A sent promise binds its sender, and a received promise justifies the candidate's proposals. A
+//! promise may be split into chunks that each cover a range of slots.
+//!
+//! A candidate never returns to a lower ballot, so only its highest ballot is kept. An identical
+//! retransmission is stored once. A retransmission may also differ from the original, if a crash
+//! erased an accept that was reported but not yet durable.
 
 use std::rc::Rc;
 
@@ -12,24 +14,25 @@ use synod_adapter::process::{Promise, Report};
 
 use crate::checkers::signal::BallotWord;
 
-/// A page of a promise that was sent.
+/// One chunk of a promise that was sent.
 #[derive(Clone, Debug)]
 pub struct Page {
-    /// Who promised.
+    /// The replica that sent the promise.
     pub by: Node,
-    /// It came to its candidate, in the candidate's present boot.
+    /// Whether the candidate has received the chunk in its current boot.
     pub heard: bool,
     promise: Rc<Promise>,
 }
 
 impl Page {
-    /// Whether it says something of the slot, be it that there was no vote.
+    /// Returns whether `slot` is in the chunk's range. A slot in the range without a report means
+    /// that the sender has no accept there.
     #[must_use]
     pub fn covers(&self, slot: u64) -> bool {
         self.promise.from <= slot && self.promise.next.is_none_or(|next| slot < next)
     }
 
-    /// What it reports of the slot.
+    /// Returns the chunk's report for `slot`.
     #[must_use]
     pub fn report(&self, slot: u64) -> Option<&Report> {
         let reports = &self.promise.reports;
@@ -38,21 +41,21 @@ impl Page {
     }
 }
 
-/// What one replica was promised.
+/// The promises that were sent for one candidate's highest ballot.
 #[derive(Clone, Default, Debug)]
 struct Campaign {
     ballot: BallotWord,
     pages: Vec<Page>,
 }
 
-/// Promises that were sent, by the candidate.
+/// The promises that were sent, indexed by candidate.
 #[derive(Clone, Debug)]
 pub struct Grants {
     campaigns: Vec<Campaign>,
 }
 
 impl Grants {
-    /// Nothing was promised to any of these replicas.
+    /// Creates an empty record for a cluster of `replicas` replicas.
     #[must_use]
     pub fn new(replicas: u8) -> Self {
         Self {
@@ -60,7 +63,7 @@ impl Grants {
         }
     }
 
-    /// A page is sent.
+    /// Records that replica `by` sent a chunk of a promise.
     pub fn sent(&mut self, by: Node, promise: &Promise) {
         let ballot = BallotWord::of(promise.ballot);
         let Some(campaign) = self.campaigns.get_mut(usize::from(ballot.owner().0)) else {
@@ -80,7 +83,8 @@ impl Grants {
         }
     }
 
-    /// A page comes to a replica. One that is damaged on the way is no page that was sent.
+    /// Records that `candidate` received a chunk from replica `by`. A chunk that was corrupted in
+    /// transit matches no sent chunk and is ignored.
     pub fn heard(&mut self, candidate: Node, by: Node, promise: &Promise) {
         let ballot = BallotWord::of(promise.ballot);
         if let Some(campaign) = self.campaigns.get_mut(usize::from(candidate.0))
@@ -92,7 +96,7 @@ impl Grants {
         }
     }
 
-    /// A replica starts, and has heard nothing.
+    /// Marks all chunks for `candidate` as not received, because it has restarted.
     pub fn booted(&mut self, candidate: Node) {
         if let Some(campaign) = self.campaigns.get_mut(usize::from(candidate.0)) {
             for page in &mut campaign.pages {
@@ -101,8 +105,8 @@ impl Grants {
         }
     }
 
-    /// The pages of promises of this ballot that were sent; none when its candidate was promised a
-    /// higher one.
+    /// Returns the chunks that were sent for `ballot`. The result is empty once its candidate has
+    /// been promised a higher ballot.
     #[must_use]
     pub fn of(&self, ballot: BallotWord) -> &[Page] {
         match self.campaigns.get(usize::from(ballot.owner().0)) {
@@ -111,7 +115,7 @@ impl Grants {
         }
     }
 
-    /// The pages that a replica sent of promises above a ballot.
+    /// Returns the chunks that replica `by` sent for ballots above `ballot`, each with its ballot.
     pub fn above(&self, ballot: BallotWord, by: Node) -> impl Iterator<Item = (BallotWord, &Page)> {
         self.campaigns
             .iter()
@@ -120,7 +124,7 @@ impl Grants {
             .filter(move |(_, page)| page.by == by)
     }
 
-    /// The bytes that it holds, roughly.
+    /// Returns the approximate heap usage in bytes.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         let pages = self.campaigns.iter().flat_map(|campaign| &campaign.pages);
@@ -153,11 +157,11 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_about_its_slots_and_no_others() {
+    fn chunk_covers_only_its_slot_range() {
         let mut grants = Grants::new(3);
         grants.sent(Node(1), &promise((2, 0), 4, Some(9), &[5, 7]));
         let [page] = grants.of(BallotWord::of((2, 0))) else {
-            panic!("one page was sent")
+            panic!("expected exactly one chunk")
         };
         assert_eq!(
             [3, 4, 8, 9].map(|slot| page.covers(slot)),
@@ -172,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_as_it_was_sent_is_heard_until_the_next_boot() {
+    fn intact_chunk_counts_as_received_until_the_candidate_restarts() {
         let (mut grants, page) = (Grants::new(3), promise((2, 0), 4, None, &[5]));
         for node in 1..3 {
             grants.sent(Node(node), &page);
@@ -195,7 +199,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_again_is_kept_once_and_a_higher_campaign_takes_the_place() {
+    fn duplicates_are_stored_once_and_a_higher_ballot_replaces_them() {
         let mut grants = Grants::new(3);
         let (low, high) = (BallotWord::of((2, 0)), BallotWord::of((3, 0)));
         for node in [1, 1, 2] {
@@ -203,7 +207,11 @@ mod tests {
         }
         assert_eq!(grants.of(low).len(), 2);
         grants.sent(Node(1), &promise((2, 0), 4, None, &[]));
-        assert_eq!(grants.of(low).len(), 3, "it says something else");
+        assert_eq!(
+            grants.of(low).len(),
+            3,
+            "a chunk with other reports is not a duplicate"
+        );
         grants.sent(Node(1), &promise((3, 0), 4, None, &[]));
         grants.sent(Node(2), &promise((2, 0), 4, None, &[]));
         assert_eq!((grants.of(low).len(), grants.of(high).len()), (0, 1));

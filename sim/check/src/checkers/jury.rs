@@ -1,12 +1,14 @@
-//! Which checks judge a run: all of them, or those that were named.
+//! The filter that selects checks by name (`--only`), and the names of the run-level checks.
 //!
-//! When some were named, nothing else ends a run or fails it: it goes on past a broken contract, a
-//! stall or an audit that the others would have failed. A panic still ends it, because there is
-//! nothing left to go on with.
+//! A check that is not selected neither fails nor ends a run: the run continues past a violated
+//! assertion, a stall or a failed audit. A panic still ends the run, because the replica cannot
+//! continue.
 
 use serde::{Deserialize, Serialize};
 
-/// Checks that the run itself makes, beside the checkers of the court; `progress` is both.
+/// The checks that the run loop performs itself, outside the checker suite. The run loop also
+/// decides `progress`, which is listed with the suite because it has a checker that counts
+/// operations.
 pub const OF_THE_RUN: [&str; 8] = [
     CLOSING_AUDIT,
     CONTRACT,
@@ -18,33 +20,36 @@ pub const OF_THE_RUN: [&str; 8] = [
     UNEXPLAINED_HALT,
 ];
 
-/// A healed cluster answers for every key.
+/// After the faults are healed, a new client can read every key within `heal.progress-within`.
 pub const CLOSING_AUDIT: &str = "closing-audit";
-/// Lemmas inside the engine.
+/// The assertions inside the engine hold.
 pub const CONTRACT: &str = "contract";
-/// What a script expects comes true.
+/// Every expectation in the scenario's script is met.
 pub const EXPECTATION: &str = "expectation";
-/// Whoever promised keeps out those that came before, whatever happens to it.
+/// A promise keeps fencing off older leaders when faults hit the replica that made it. Sampled
+/// promises are tested in forks of the run.
 pub const FENCING_AUDIT: &str = "fencing-audit";
-/// No replica forgets a file that is there.
+/// No replica leaves a file on its disk that it no longer uses.
 pub const FILE_LEAK: &str = "file-leak";
-/// Each quorum alone answers for what was acknowledged.
+/// After a power loss on all replicas, each minimal quorum alone can serve every acknowledged
+/// write. Sampled acknowledgements are tested in forks of the run.
 pub const LAST_QUORUM_AUDIT: &str = "last-quorum-audit";
-/// A healed cluster answers soon.
+/// After the faults are healed, every client gets its first reply within
+/// `heal.first-answer-within`.
 pub const RECOVERY_TIME: &str = "recovery-time";
-/// Nobody distrusts a disk that nobody damaged.
+/// A replica halts or reports corruption only if an injected disk fault explains it.
 pub const UNEXPLAINED_HALT: &str = "unexplained-halt";
 
-/// Who judges.
+/// The set of enabled checks. The default enables all checks.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Jury {
-    /// Empty: everybody.
+    /// The enabled names, sorted. Empty means all checks.
     only: Vec<String>,
 }
 
 impl Jury {
-    /// These checks, and no other; all checks, when there are none.
+    /// Enables only the checks in `names`, or all checks if `names` is empty.
     #[must_use]
     pub fn only(names: impl IntoIterator<Item = impl Into<String>>) -> Self {
         let mut only: Vec<String> = names.into_iter().map(Into::into).collect();
@@ -53,17 +58,17 @@ impl Jury {
         Self { only }
     }
 
-    /// No check judges.
+    /// Enables no check.
     #[must_use]
     pub fn nobody() -> Self {
         // No check has this name.
         Self::only([""])
     }
 
-    /// Those of `all` checks that judge, but for these.
+    /// Returns this filter with `excluded` disabled. `all` lists the names of all existing checks.
     #[must_use]
-    pub fn without<'c>(&self, these: &[&str], all: impl Iterator<Item = &'c str>) -> Self {
-        let left = all.filter(|check| self.has(check) && !these.contains(check));
+    pub fn without<'c>(&self, excluded: &[&str], all: impl Iterator<Item = &'c str>) -> Self {
+        let left = all.filter(|check| self.has(check) && !excluded.contains(check));
         let left: Vec<&str> = left.collect();
         if left.is_empty() {
             Self::nobody()
@@ -72,31 +77,32 @@ impl Jury {
         }
     }
 
-    /// Whether all checks judge.
+    /// Returns whether the filter is unrestricted.
     #[must_use]
     pub const fn is_everybody(&self) -> bool {
         self.only.is_empty()
     }
 
-    /// Whether the check of this name judges.
+    /// Returns whether the check called `name` is enabled.
     #[must_use]
     pub fn has(&self, name: &str) -> bool {
-        self.only.is_empty() || self.only.iter().any(|judging| judging == name)
+        self.only.is_empty() || self.only.iter().any(|enabled| enabled == name)
     }
 
-    /// Those that were named, if none of them `has_compared` anything: that nothing failed says nothing then.
+    /// Returns the selected names if `has_compared` is false for all of them, which makes a pass
+    /// vacuous. Otherwise returns an empty slice.
     #[must_use]
     pub fn vacuous(&self, has_compared: impl Fn(&str) -> bool) -> &[String] {
-        // These count nothing while all is well.
-        let has_judged = |name| [CONTRACT, UNEXPLAINED_HALT].contains(&name) || has_compared(name);
-        if self.only.iter().map(String::as_str).any(has_judged) {
+        // These two checks count no comparisons in a healthy run.
+        let has_run = |name| [CONTRACT, UNEXPLAINED_HALT].contains(&name) || has_compared(name);
+        if self.only.iter().map(String::as_str).any(has_run) {
             &[]
         } else {
             &self.only
         }
     }
 
-    /// Those that were named, in order of their names.
+    /// Returns the selected names, sorted. Empty means all checks.
     #[must_use]
     pub fn named(&self) -> &[String] {
         &self.only
@@ -108,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobody_named_is_everybody() {
+    fn empty_filter_enables_all_checks() {
         let (all, two) = (
             Jury::default(),
             Jury::only(["prefix", "contract", "prefix"]),

@@ -1,9 +1,14 @@
-//! The log's order agrees with real time: an operation that was acknowledged before another one was
-//! invoked stands before it in the log, whatever their keys are, and a read sees at least the log up
-//! to there, and nothing from behind the place that it names.
+//! The `log-order` check: the order of the log agrees with real time, across all keys.
 //!
-//! Places are what replies say. A subject that names none is not judged. An operation that is given
-//! up is judged when its answer comes late.
+//! An operation that completed before another was invoked must precede it in the log, and a read
+//! must see the log at least up to that operation. No reply may return a value that was put at a
+//! later log position than the reply's own.
+//!
+//! **Needs:** log positions in replies (black-box).
+//!
+//! **Exceptions:** A reply without a position is skipped. An operation with an unknown outcome is
+//! checked only if a late reply arrives. The rule on returned values applies only to a value that
+//! was written once and that appends cannot have produced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,37 +17,39 @@ use synod_linearizability::history::operation::{Action, Return};
 
 use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal};
+use crate::checkers::signal::{Finding, Hears, READ, Signal, operation_at};
 use crate::trace::event::Outcome;
 
-/// A slot and an index in it.
+/// A log position: a slot and an index in its batch.
 type Place = (u64, u16);
 
-/// A read carries the last slot that it saw with this index; it may share it with others.
-const READ: u16 = u16::MAX;
-
-/// The checker.
+/// Checks that the order of the log agrees with real time.
 #[derive(Clone, Debug)]
 pub struct LogOrder {
-    /// The highest place that was acknowledged.
+    /// The highest position that a client has received.
     highest: Option<Place>,
-    /// By process, the highest place that was acknowledged when its operation began.
+    /// For each process, the value of `highest` when its pending operation was invoked.
     open: BTreeMap<u32, Place>,
-    /// By process, the hash of the value that it puts.
+    /// For each process with a pending put, the hash of the value.
     puts: BTreeMap<u32, u64>,
-    /// By a value's hash: where it was put, and the lowest place that an answer with it named.
+    /// The writes and reads of each value, by hash.
     shown: BTreeMap<u64, Shown>,
-    /// The last bytes of all that was appended. A value that ends so may have been made of pieces.
+    /// The last byte of every appended tag. Appends may have produced a value that ends in one of
+    /// these.
     endings: BTreeSet<Option<u8>>,
     checked: u64,
 }
 
+/// The writes and reads of one value.
 #[derive(Clone, Copy, Debug, Default)]
 struct Shown {
-    /// How often somebody wanted to write it; only scripts do that more than once.
+    /// The number of invoked writes of the value. Only scripts write a value more than once.
     writes: u32,
+    /// The last byte of the value.
     ending: Option<u8>,
+    /// The position of the first acknowledged put.
     put: Option<Place>,
+    /// The lowest position of a reply that returned the value.
     read: Option<Place>,
 }
 
@@ -110,7 +117,8 @@ impl Checker for LogOrder {
 }
 
 impl LogOrder {
-    /// The value with this hash was put, or read, here.
+    /// Records a put or a read of the value with hash `value`, and checks that no read precedes the
+    /// put.
     fn shows(&mut self, value: u64, put: Option<Place>, read: Option<Place>) -> Finding {
         let shown = self.shown.entry(value).or_default();
         shown.put = shown.put.or(put);
@@ -121,41 +129,36 @@ impl LogOrder {
         let is_unique = || shown.writes == 1 && !self.endings.contains(&shown.ending);
         match (shown.put, shown.read) {
             (Some(put), Some(read)) if put > read && is_unique() => Err(format!(
-                "an answer names {}, and shows what was put at {}",
-                name(read),
-                name(put)
+                "{} returned a value that was written only later in the log, by {}",
+                operation_at(read),
+                operation_at(put)
             )),
             _ => Ok(()),
         }
     }
 
-    /// An operation took effect here; before it began, that place had been acknowledged.
+    /// Checks that an operation at position `here` follows `before`, the highest position that was
+    /// acknowledged when the operation was invoked.
     fn acknowledged(&mut self, before: Option<Place>, here: Place) -> Finding {
         self.highest = self.highest.max(Some(here));
         let Some(before) = before else { return Ok(()) };
         self.checked += 1;
-        let ((slot, index), (earlier, at)) = (here, before);
+        let (slot, index) = here;
         if here > before || (here == before && index == READ) {
             Ok(())
         } else if index == READ {
             Err(format!(
-                "a read saw the log up to slot {slot}, and began after {} was acknowledged",
-                name(before)
+                "stale read: a read saw the log only up to slot {slot}, although it was invoked \
+                 after {} had completed",
+                operation_at(before)
             ))
         } else {
             Err(format!(
-                "an operation took effect at {slot}.{index}, and began after {} was acknowledged",
-                name((earlier, at))
+                "real-time order violated: an operation took effect at log position \
+                 {slot}.{index}, although it was invoked after {} had completed",
+                operation_at(before)
             ))
         }
-    }
-}
-
-fn name((slot, index): Place) -> String {
-    if index == READ {
-        format!("a read of slot {slot}")
-    } else {
-        format!("{slot}.{index}")
     }
 }
 
@@ -166,7 +169,7 @@ mod tests {
     use super::*;
     use synod_linearizability::history::operation::{Call, Text};
 
-    /// A process begins, or ends at a place, or is given up, or hears late.
+    /// A process invokes an operation, completes it at a position, times out, or gets a late reply.
     #[derive(Clone, Copy)]
     enum Step {
         Begins(u32),
@@ -176,9 +179,9 @@ mod tests {
     }
     use Step::{Begins, Ends, GivenUp, Late};
 
-    /// What is found at the last step, and how often it was compared.
+    /// Returns the finding of the last step, and the number of comparisons.
     fn after(steps: &[Step]) -> (Finding, u64) {
-        let (ghost, mut order) = (Ghost::new(3, false), LogOrder::new(3));
+        let (model, mut order) = (Ghost::new(3, false), LogOrder::new(3));
         let call = Call {
             key: Arc::from(*b"k"),
             action: Action::Get,
@@ -191,19 +194,19 @@ mod tests {
         for step in steps {
             finding.unwrap();
             finding = match *step {
-                Begins(process) => order.hear(&ghost, &Signal::Invoked(process, &call)),
-                Ends(process, place) => order.hear(&ghost, &Signal::Returned(process, &ok(place))),
+                Begins(process) => order.hear(&model, &Signal::Invoked(process, &call)),
+                Ends(process, place) => order.hear(&model, &Signal::Returned(process, &ok(place))),
                 GivenUp(process) => {
-                    order.hear(&ghost, &Signal::Returned(process, &Outcome::Unknown))
+                    order.hear(&model, &Signal::Returned(process, &Outcome::Unknown))
                 }
-                Late(process, place) => order.hear(&ghost, &Signal::Learned(process, &ok(place))),
+                Late(process, place) => order.hear(&model, &Signal::Learned(process, &ok(place))),
             };
         }
         (finding, order.checked())
     }
 
     #[test]
-    fn the_order_of_time_is_the_order_of_the_log() {
+    fn log_order_that_matches_real_time_passes() {
         let steps = [Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, 2))];
         assert_eq!(after(&steps), (Ok(()), 1));
         let steps = [Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, READ))];
@@ -213,31 +216,34 @@ mod tests {
     }
 
     #[test]
-    fn operations_that_overlap_have_any_order() {
+    fn concurrent_operations_may_have_any_order() {
         let steps = [Begins(1), Begins(2), Ends(1, (4, 1)), Ends(2, (3, 0))];
         assert_eq!(after(&steps), (Ok(()), 0));
     }
 
     #[test]
-    fn an_earlier_place_is_found() {
+    fn position_before_a_completed_operation_fails() {
         let error = |steps: &[Step]| after(steps).0.unwrap_err();
         assert_eq!(
             error(&[Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (4, 1))]),
-            "an operation took effect at 4.1, and began after 4.1 was acknowledged"
+            "real-time order violated: an operation took effect at log position 4.1, although it \
+             was invoked after an operation at log position 4.1 had completed"
         );
         assert_eq!(
             error(&[Begins(1), Ends(1, (4, READ)), Begins(2), Ends(2, (4, 1))]),
-            "an operation took effect at 4.1, and began after a read of slot 4 was acknowledged"
+            "real-time order violated: an operation took effect at log position 4.1, although it \
+             was invoked after a read of the log up to slot 4 had completed"
         );
         assert_eq!(
             error(&[Begins(1), Ends(1, (4, 1)), Begins(2), Ends(2, (3, READ))]),
-            "a read saw the log up to slot 3, and began after 4.1 was acknowledged"
+            "stale read: a read saw the log only up to slot 3, although it was invoked after an \
+             operation at log position 4.1 had completed"
         );
     }
 
     #[test]
-    fn what_is_behind_the_place_that_an_answer_names_is_not_in_it() {
-        let ghost = Ghost::new(3, false);
+    fn reply_must_not_return_a_value_from_a_later_position() {
+        let model = Ghost::new(3, false);
         let value: Text = Arc::from(*b"p1.1");
         let call = |action| Call {
             key: Arc::from(*b"k"),
@@ -245,7 +251,7 @@ mod tests {
         };
         let after = |read: Place, put_first: bool, tail: &[u8]| {
             let mut order = LogOrder::new(3);
-            let mut hear = |signal: Signal<'_>| order.hear(&ghost, &signal);
+            let mut hear = |signal: Signal<'_>| order.hear(&model, &signal);
             hear(Signal::Invoked(3, &call(Action::Append(tail.into())))).unwrap();
             hear(Signal::Invoked(1, &call(Action::Put(value.clone())))).unwrap();
             hear(Signal::Invoked(2, &call(Action::Get))).unwrap();
@@ -265,16 +271,17 @@ mod tests {
         for put_first in [true, false] {
             after((4, READ), put_first, b"p3.1;").unwrap();
             after((4, 2), put_first, b"p3.1;").unwrap();
-            after((3, READ), put_first, b"p1.1").expect("the append explains it");
+            after((3, READ), put_first, b"p1.1").expect("the append may have produced the value");
             assert_eq!(
                 after((3, READ), put_first, b"p3.1;").unwrap_err(),
-                "an answer names a read of slot 3, and shows what was put at 4.1"
+                "a read of the log up to slot 3 returned a value that was written only later in \
+                 the log, by an operation at log position 4.1"
             );
         }
     }
 
     #[test]
-    fn a_late_answer_counts_from_its_beginning_and_when_it_comes() {
+    fn late_reply_spans_from_invocation_to_arrival() {
         let given_up = [Begins(1), Ends(1, (4, 1)), Begins(2), GivenUp(2)];
         let then = |steps: &[Step]| after(&[&given_up[..], steps].concat()).0;
         then(&[Late(2, (5, 0))]).unwrap();

@@ -1,4 +1,21 @@
-//! Who judges a run: one checker a file, and the suite that tells them all.
+//! The checkers, one per file, and the [`Suite`](suite::Suite) that runs them.
+//!
+//! Each checker's module states its property, the input that it needs from the system under test,
+//! and its exceptions. The inputs are:
+//!
+//! | input | source |
+//! |---|---|
+//! | client operations | the simulated clients; always available |
+//! | instrumentation events | the [`Fact`](synod_adapter::fact::Fact)s that a replica reports |
+//! | message reader | the adapter's `Reader::claim` and `Reader::acknowledged` |
+//! | disk reader | the adapter's `Reader::media`, which decodes the sectors that became durable |
+//!
+//! A checker whose input is missing compares nothing, and
+//! [`Suite::unjudged`](suite::Suite::unjudged) lists it. A *black-box* checker needs only client
+//! operations.
+//!
+//! An *accept* is Paxos phase 2b, which some identifiers call a vote. A *log position* is a slot
+//! and an index in that slot's batch, written `slot.index`.
 
 pub mod agreement;
 pub mod answers;

@@ -1,6 +1,12 @@
-//! The applied prefix: in each boot a replica applies slots one after the other without a gap, from
-//! 0, from a slot that it recovered or from a snapshot, and whoever has applied the same slots has the same state.
-//! One that tells how far the log is decided applies no further.
+//! The `prefix` check: replicas apply the log in order, and equal prefixes give equal states.
+//!
+//! In each boot a replica applies consecutive slots. It starts at slot 0, within the committed
+//! prefix that it recovered, or right after a snapshot, and no snapshot may move it backwards. A
+//! replica that reports its commit index ([`Fact::Decided`]) applies only slots below that index.
+//!
+//! **Needs:** instrumentation events ([`Fact::Applied`], and [`Fact::Installed`] for snapshots).
+//!
+//! **Exceptions:** A state digest of 0 means that none was computed, and is not compared.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -9,26 +15,28 @@ use crate::checkers::checker::Checker;
 use crate::checkers::chunked::Chunked;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal, of_node};
+use crate::trace::shown::Shown;
 
-/// One replica in its present boot.
+/// The progress of one replica in its current boot.
 #[derive(Clone, Copy, Default, Debug)]
 struct Applier {
-    /// The slot that must come next; none before the first.
+    /// The next slot to apply, or `None` before the first applied slot or snapshot.
     next: Option<u64>,
-    /// The first slot that recovery did not take for chosen.
+    /// The end (exclusive) of the committed prefix that recovery found.
     recovered: u64,
-    /// The most that it has told to be decided; none when it never did, in any boot.
+    /// The highest commit index (exclusive) reported in this boot. `None` if no boot has reported
+    /// one.
     decided: Option<u64>,
 }
 
-/// The first digest that was reported after a slot.
+/// The first state digest that was reported after a slot, and the replica that reported it.
 #[derive(Clone, Copy, Default, Debug)]
 struct State {
     digest: u64,
     by: Option<Node>,
 }
 
-/// The checker.
+/// Checks that replicas apply the log in order and reach equal states.
 #[derive(Clone, Debug)]
 pub struct Prefix {
     nodes: Vec<Applier>,
@@ -69,8 +77,12 @@ impl Checker for Prefix {
             }
             Signal::Fact(node, Fact::Installed { below, state }) => {
                 let applier = of_node(&mut self.nodes, node)?;
-                if applier.next.is_some_and(|next| next > *below) {
-                    return Err(format!("{node} goes back to a snapshot of slot {below}"));
+                if let Some(next) = applier.next.filter(|next| next > below) {
+                    return Err(format!(
+                        "{node} rolled its state back: it installed a snapshot that ends before \
+                         slot {below} after it had applied slot {}",
+                        next - 1
+                    ));
                 }
                 applier.next = Some(*below);
                 if let Some(last) = below.checked_sub(1) {
@@ -97,18 +109,20 @@ impl Prefix {
         self.checked += 1;
         if let Some(below) = applier.decided.filter(|below| *below <= slot) {
             return Err(format!(
-                "{node} applies slot {slot}, and knows only those below {below} to be decided"
+                "{node} applied slot {slot} before committing it: it had committed only the slots \
+                 below {below}"
             ));
         }
         match applier.next {
             Some(next) if slot != next => {
                 return Err(format!(
-                    "{node} applies slot {slot} where slot {next} is next"
+                    "{node} applied slot {slot} out of order: the next slot to apply was {next}"
                 ));
             }
             None if slot > applier.recovered => {
                 return Err(format!(
-                    "{node} begins to apply at slot {slot}, having recovered {}",
+                    "{node} skipped part of the log after starting: it applied slot {slot} first, \
+                     but had recovered only the slots below {}",
                     applier.recovered
                 ));
             }
@@ -117,14 +131,14 @@ impl Prefix {
         self.reached(node, slot, digest)
     }
 
-    /// Whoever has applied the same slots has the same state. A digest of 0 says that none was computed.
+    /// Checks the state of `node` after `slot` against the first state reported for that slot.
     fn reached(&mut self, node: Node, slot: u64, digest: u64) -> Finding {
         if digest == 0 {
             return Ok(());
         }
         let Some(state) = self.states.entry(slot) else {
             return Err(format!(
-                "{node} applies slot {slot}, which nobody can have reached"
+                "{node} applied slot {slot}, which is beyond any slot that a run can reach"
             ));
         };
         match state.by {
@@ -136,7 +150,10 @@ impl Prefix {
             }
             Some(by) if state.digest != digest => {
                 return Err(format!(
-                    "{node} has another state after slot {slot} than {by}"
+                    "the state machines diverged: after slot {slot}, {node} has state digest {} \
+                     but {by} had {}",
+                    Shown(digest),
+                    Shown(state.digest)
                 ));
             }
             Some(_) => {}
@@ -150,12 +167,12 @@ mod tests {
     use super::*;
 
     fn run(steps: &[(u8, Option<(u64, u64)>)]) -> Finding {
-        let (ghost, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+        let (model, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
         for (node, step) in steps {
             match *step {
-                None => prefix.hear(&ghost, &Signal::Boot(Node(*node)))?,
+                None => prefix.hear(&model, &Signal::Boot(Node(*node)))?,
                 Some((slot, state)) => prefix.hear(
-                    &ghost,
+                    &model,
                     &Signal::Fact(
                         Node(*node),
                         &Fact::Applied {
@@ -183,27 +200,27 @@ mod tests {
         .unwrap();
         assert_eq!(
             run(&[(0, Some((0, 5))), (0, Some((2, 6)))]).unwrap_err(),
-            "r1 applies slot 2 where slot 1 is next"
+            "r1 applied slot 2 out of order: the next slot to apply was 1"
         );
         run(&[(0, Some((0, 5))), (0, Some((0, 5)))]).unwrap_err();
         run(&[(0, Some((1, 5)))]).unwrap_err();
     }
 
     #[test]
-    fn a_boot_may_begin_at_what_it_recovered() {
-        let (ghost, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+    fn boot_may_start_at_the_end_of_the_recovered_prefix() {
+        let (model, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
         let recovered = Fact::Recovered {
             promised: (0, 0),
             chosen_below: 4,
             torn: false,
         };
         prefix
-            .hear(&ghost, &Signal::Fact(Node(0), &recovered))
+            .hear(&model, &Signal::Fact(Node(0), &recovered))
             .unwrap();
         prefix
             .clone()
             .hear(
-                &ghost,
+                &model,
                 &Signal::Fact(
                     Node(0),
                     &Fact::Applied {
@@ -216,7 +233,7 @@ mod tests {
             .unwrap();
         prefix
             .hear(
-                &ghost,
+                &model,
                 &Signal::Fact(
                     Node(0),
                     &Fact::Applied {
@@ -230,32 +247,33 @@ mod tests {
     }
 
     #[test]
-    fn who_tells_what_is_decided_applies_no_further() {
-        let (ghost, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
-        let mut tell = |node, fact| prefix.hear(&ghost, &Signal::Fact(Node(node), &fact));
+    fn applying_beyond_the_commit_index_fails() {
+        let (model, mut prefix) = (Ghost::new(3, false), Prefix::new(3));
+        let mut feed = |node, fact| prefix.hear(&model, &Signal::Fact(Node(node), &fact));
         let (value, state) = (1, 1);
         let applied = |slot| Fact::Applied { slot, value, state };
-        tell(0, Fact::Decided { below: 1 }).unwrap();
-        tell(0, Fact::Decided { below: 0 }).unwrap();
+        feed(0, Fact::Decided { below: 1 }).unwrap();
+        feed(0, Fact::Decided { below: 0 }).unwrap();
         for (node, slot) in [(0, 0), (1, 0), (1, 1)] {
-            tell(node, applied(slot)).unwrap();
+            feed(node, applied(slot)).unwrap();
         }
         assert_eq!(
-            tell(0, applied(1)).unwrap_err(),
-            "r1 applies slot 1, and knows only those below 1 to be decided"
+            feed(0, applied(1)).unwrap_err(),
+            "r1 applied slot 1 before committing it: it had committed only the slots below 1"
         );
-        // As one that does all of its log at a start, the tail that nobody else has too.
-        prefix.hear(&ghost, &Signal::Boot(Node(0))).unwrap();
-        let replayed = prefix.hear(&ghost, &Signal::Fact(Node(0), &applied(0)));
-        assert!(replayed.is_err_and(|said| said.contains("below 0")));
+        // Models an engine that replays its whole log at startup, including the uncommitted tail.
+        prefix.hear(&model, &Signal::Boot(Node(0))).unwrap();
+        let replayed = prefix.hear(&model, &Signal::Fact(Node(0), &applied(0)));
+        assert!(replayed.is_err_and(|message| message.contains("below 0")));
     }
 
     #[test]
     fn equal_slots_give_equal_states() {
         run(&[(0, Some((0, 5))), (1, Some((0, 0)))]).unwrap();
         assert_eq!(
-            run(&[(0, Some((0, 5))), (1, Some((0, 6)))]).unwrap_err(),
-            "r2 has another state after slot 0 than r1"
+            run(&[(0, Some((0, 5 << 32))), (1, Some((0, 6 << 32)))]).unwrap_err(),
+            "the state machines diverged: after slot 0, r2 has state digest 00000006 but r1 had \
+             00000005"
         );
     }
 }

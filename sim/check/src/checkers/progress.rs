@@ -1,12 +1,16 @@
-//! Progress: a healed cluster answers. Whether it does is found out by who runs the liveness phase,
-//! under this name; what is counted here is the answers that a run had.
+//! The `progress` check: after the faults are healed, the cluster completes operations.
+//!
+//! The run loop decides this property and reports a stall under this name. The checker here never
+//! fails. It counts successful operations, which shows that the check was not vacuous.
+//!
+//! **Needs:** nothing (black-box).
 
 use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{Finding, Hears, Signal};
 use crate::trace::event::Outcome;
 
-/// The checker.
+/// Counts successful operations for the `progress` check.
 #[derive(Clone, Debug)]
 pub struct Progress {
     checked: u64,

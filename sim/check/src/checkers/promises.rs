@@ -1,23 +1,27 @@
-//! A promise is true, and it is kept.
+//! The `promises` check: a promise reports the sender's accepts truthfully, and the sender keeps it
+//! (Lamport, *Paxos Made Simple*, phase 1b and P1a).
 //!
-//! *True*: a page of a promise reports, from its first slot on, every vote below the promised ballot
-//! that the sender's media hold, at its ballot and with its value, or the value that is chosen in
-//! the slot. A vote that is not durable yet may be reported as well, if that value was proposed.
+//! *Truthful:* for each slot that it covers, a promise reports either the chosen value or the
+//! sender's highest durable accept below the promised ballot, with the right ballot and value. It
+//! may instead report a higher accept that is not yet durable, if that value was proposed.
 //!
-//! *Kept*: when a vote becomes durable later, below a promise that was sent, then it was cast before
-//! that promise, and the promise reported it or a higher one. This needs no word of the engine: a
-//! vote that was cast in time and waited for the disk is told from one that was cast against the
-//! promise by what the promise said. A vote is a promise as well: the votes of a boot come to the
-//! media in the order in which they were cast, and their ballots never fall. Whoever does not trust
-//! a sync that failed, or cleans its log, writes votes anew that are there already.
+//! *Kept:* an accept that becomes durable after a higher promise was sent must have been made
+//! before that promise, so the promise must have reported it or a higher one. This tells an accept
+//! that waited for fsync from one that broke the promise, without trusting the engine. An accept is
+//! also an implicit promise: within one boot, accepts reach the disk in the order in which they
+//! were made, so their ballots never decrease.
 //!
-//! Who has repaired a damaged log may leave out what it lost and nothing rests on
-//! ([`Ghost::may_have_lost`]). That may have waited in the page cache, and come to the media when the power goes.
+//! **Needs:** a disk reader and a message reader.
 //!
-//! Votes at the promised ballot and above are none of its business. A candidate's promise to itself is
-//! never sent; `proposals` looks at what follows from it.
+//! **Exceptions:**
 //!
-//! (Lamport, *Paxos Made Simple*, phase 1b and P1a.)
+//! - An accept that is already on disk may be written again, as after a failed fsync or during
+//!   compaction.
+//! - A replica that repaired a corrupt log may omit the accepts that it lost, if no chosen value
+//!   depends on them ([`Ghost::may_have_lost`]). Such an accept may still be in the page cache and
+//!   become durable at a power loss.
+//! - A promise need not report accepts at or above its own ballot.
+//! - A candidate's promise to itself is never sent. The `proposals` check covers its consequences.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, Durable, Promise, Report};
@@ -26,11 +30,12 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{BallotWord, Finding, Hears, Signal, of_node};
 
-/// The checker.
+/// Checks that promises are truthful and are kept.
 #[derive(Clone, Debug)]
 pub struct Promises {
-    /// By replica, the highest ballot of the votes that came to the media in its present boot; none when it is
-    /// down or recovers: what it never synced survives in any order.
+    /// For each replica, the highest ballot of the accepts that became durable in its current boot.
+    /// `None` from a power loss or boot until recovery ends, when unsynced accepts may become
+    /// durable in any order.
     highest: Vec<Option<BallotWord>>,
     checked: u64,
 }
@@ -47,8 +52,8 @@ impl Checker for Promises {
         }
     }
 
-    fn hear(&mut self, ghost: &Ghost, signal: &Signal<'_>) -> Finding {
-        if !ghost.reads_media() {
+    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
+        if !model.reads_media() {
             return Ok(());
         }
         match *signal {
@@ -62,8 +67,8 @@ impl Checker for Promises {
             }
             Signal::Claim(node, Claim::Promise(promise)) => {
                 self.checked += 1;
-                is_possible(ghost, node, promise)?;
-                is_complete(ghost, node, promise)
+                is_possible(model, node, promise)?;
+                is_complete(model, node, promise)
             }
             Signal::Durable(
                 node,
@@ -74,8 +79,8 @@ impl Checker for Promises {
                 },
             ) => {
                 let ballot = BallotWord::of(*ballot);
-                self.rises(ghost, node, *slot, ballot)?;
-                self.is_kept(ghost, node, *slot, ballot, *value)
+                self.rises(model, node, *slot, ballot)?;
+                self.is_kept(model, node, *slot, ballot, *value)
             }
             _ => Ok(()),
         }
@@ -86,52 +91,54 @@ impl Checker for Promises {
     }
 }
 
-/// Whether everything that a promise reports can be so.
-fn is_possible(ghost: &Ghost, node: Node, promise: &Promise) -> Finding {
+/// Checks that every report in a promise matches a value that was proposed or chosen.
+fn is_possible(model: &Ghost, node: Node, promise: &Promise) -> Finding {
     let promised = BallotWord::of(promise.ballot);
     for report in &promise.reports {
         let Report { slot, value, .. } = *report;
         let ballot = BallotWord::of(report.ballot);
         if report.chosen {
-            if ghost.chosen(slot) != Some(value) {
+            if model.chosen(slot) != Some(value) {
                 return Err(format!(
-                    "{node} promises {promised} and reports a value as chosen in slot {slot}, \
-                     which is not"
+                    "{node} sent a promise for ballot {promised} that reports a value as chosen \
+                     for slot {slot}, but no quorum has that value on disk"
                 ));
             }
         } else if ballot > promised {
             return Err(format!(
-                "{node} promises {promised} and reports a vote in slot {slot} at {ballot}"
+                "{node} sent a promise for ballot {promised} that reports an accept for slot \
+                 {slot} at the higher ballot {ballot}"
             ));
-        } else if ghost.tallies().proposed(slot, ballot) != Some(value) {
+        } else if model.tallies().proposed(slot, ballot) != Some(value) {
             return Err(format!(
-                "{node} promises {promised} and reports a vote in slot {slot} at {ballot} for a \
-                 value that was not proposed there"
+                "{node} sent a promise for ballot {promised} that reports an accept for slot \
+                 {slot} at ballot {ballot} with a value that was never proposed at that ballot"
             ));
         }
     }
     Ok(())
 }
 
-/// Whether a promise reports every vote that is durable at its sender.
-fn is_complete(ghost: &Ghost, node: Node, promise: &Promise) -> Finding {
+/// Checks that a promise reports the sender's highest durable accept in every slot that it covers.
+fn is_complete(model: &Ghost, node: Node, promise: &Promise) -> Finding {
     let promised = BallotWord::of(promise.ballot);
     let slots = (promise.from, promise.next.unwrap_or(u64::MAX));
     let mut reports = promise.reports.iter().peekable();
-    for (slot, vote) in ghost.tallies().votes_below(node, slots, promised) {
+    for (slot, vote) in model.tallies().votes_below(node, slots, promised) {
         while reports.next_if(|report| report.slot < slot).is_some() {}
         match reports.peek().filter(|report| report.slot == slot) {
-            None if ghost.may_have_lost(node, slot, vote.ballot) => {}
+            None if model.may_have_lost(node, slot, vote.ballot) => {}
             None => {
                 return Err(format!(
-                    "{node} promises {promised} and leaves out its vote in slot {slot} at {}",
+                    "{node} sent a promise for ballot {promised} that omits the accept on its disk \
+                     for slot {slot} at ballot {}",
                     vote.ballot
                 ));
             }
             Some(report) if !tells_of(report, vote.ballot) => {
                 return Err(format!(
-                    "{node} promises {promised} and reports a vote in slot {slot} at {}, and has \
-                     voted at {}",
+                    "{node} sent a promise for ballot {promised} that reports an accept for slot \
+                     {slot} at ballot {}, but its disk holds one at the higher ballot {}",
                     BallotWord::of(report.ballot),
                     vote.ballot
                 ));
@@ -142,41 +149,44 @@ fn is_complete(ghost: &Ghost, node: Node, promise: &Promise) -> Finding {
     Ok(())
 }
 
-/// Whether a report covers a vote at that ballot.
+/// Returns whether `report` accounts for an accept at `ballot`: it is chosen, or at least as high.
 fn tells_of(report: &Report, ballot: BallotWord) -> bool {
     report.chosen || BallotWord::of(report.ballot) >= ballot
 }
 
 impl Promises {
-    /// A vote is durable: no vote of the same boot that came before it is higher, unless it is written anew.
-    fn rises(&mut self, ghost: &Ghost, node: Node, slot: u64, ballot: BallotWord) -> Finding {
+    /// Checks that a newly durable accept is not below an earlier one of the same boot, unless it
+    /// is a rewrite.
+    fn rises(&mut self, model: &Ghost, node: Node, slot: u64, ballot: BallotWord) -> Finding {
         let Some(highest) = of_node(&mut self.highest, node)? else {
             return Ok(());
         };
         self.checked += 1;
-        if ballot < *highest && !ghost.is_rewritten() {
+        if ballot < *highest && !model.is_rewritten() {
             return Err(format!(
-                "{node} votes in slot {slot} at {ballot}, after it voted at {highest}"
+                "{node} accepted slot {slot} at ballot {ballot}, although it had already accepted \
+                 a value at the higher ballot {highest}"
             ));
         }
         *highest = ballot.max(*highest);
         Ok(())
     }
 
-    /// A vote is durable: every promise above it that was sent for its slot has told of it.
+    /// Checks that every higher promise that `node` sent for `slot` reported this newly durable
+    /// accept.
     fn is_kept(
         &mut self,
-        ghost: &Ghost,
+        model: &Ghost,
         node: Node,
         slot: u64,
         ballot: BallotWord,
         value: u64,
     ) -> Finding {
         let is_down = of_node(&mut self.highest, node)?.is_none();
-        if is_down && ghost.may_have_lost(node, slot, ballot) {
+        if is_down && model.may_have_lost(node, slot, ballot) {
             return Ok(());
         }
-        for (promised, page) in ghost.grants().above(ballot, node) {
+        for (promised, page) in model.grants().above(ballot, node) {
             if !page.covers(slot) {
                 continue;
             }
@@ -187,8 +197,8 @@ impl Promises {
             };
             if !report.is_some_and(|report| tells_of(report, ballot) && same(report)) {
                 return Err(format!(
-                    "{node} has a vote in slot {slot} at {ballot}, of which its promise of \
-                     {promised} says nothing"
+                    "{node} stored an accept for slot {slot} at ballot {ballot} after sending a \
+                     promise for the higher ballot {promised} that did not report it"
                 ));
             }
         }
@@ -202,14 +212,14 @@ mod tests {
 
     const R1: Node = Node(0);
 
-    /// A ghost and the checker that asks it.
-    struct Court(Ghost, Promises);
+    /// The reference model and the checker under test.
+    struct Fixture(Ghost, Promises);
 
-    impl Court {
-        /// In slot 4 r1 has durably voted for 7 at 1.r1 and 2.r2, in slot 6 for 9 at 1.r1; in slot 5
-        /// 8 was proposed at 1.r1, and in slot 2 it is chosen.
+    impl Fixture {
+        /// r1 has durably accepted value 7 in slot 4 at 1.r1 and 2.r2, and value 9 in slot 6 at
+        /// 1.r1. Value 8 was proposed in slot 5 at 1.r1, and is chosen in slot 2.
         fn new() -> Self {
-            let mut court = Self(Ghost::new(3, true), Promises::new(3));
+            let mut fixture = Self(Ghost::new(3, true), Promises::new(3));
             for (node, slot, ballot, value) in [
                 (0, 4, (1, 0), 7),
                 (0, 4, (2, 1), 7),
@@ -218,9 +228,9 @@ mod tests {
                 (1, 2, (1, 0), 8),
                 (2, 2, (1, 0), 8),
             ] {
-                court.vote(node, slot, ballot, value).unwrap();
+                fixture.vote(node, slot, ballot, value).unwrap();
             }
-            court
+            fixture
         }
 
         fn hear(&mut self, signal: &Signal<'_>) -> Finding {
@@ -237,7 +247,8 @@ mod tests {
             self.hear(&Signal::Durable(Node(node), &vote))
         }
 
-        /// r1 promises 3.r3 from slot 4 on.
+        /// r1 sends a promise of 3.r3 that covers the slots from 4, or from its first report if
+        /// lower.
         fn promise(&mut self, next: Option<u64>, reports: &[Report]) -> Finding {
             let promise = Promise {
                 ballot: (3, 2),
@@ -266,120 +277,125 @@ mod tests {
     }
 
     #[test]
-    fn a_true_promise_passes() {
+    fn truthful_promise_passes() {
         let (four, six) = (report(4, (2, 1), 7), report(6, (1, 0), 9));
-        let mut court = Court::new();
-        court.promise(None, &[four, six]).unwrap();
-        court.promise(Some(6), &[four]).unwrap();
+        let mut fixture = Fixture::new();
+        fixture.promise(None, &[four, six]).unwrap();
+        fixture.promise(Some(6), &[four]).unwrap();
         let unsynced = report(5, (1, 0), 8);
-        court.promise(None, &[four, unsynced, six]).unwrap();
-        court.promise(None, &[chosen(2, 8), four, six]).unwrap();
+        fixture.promise(None, &[four, unsynced, six]).unwrap();
+        fixture.promise(None, &[chosen(2, 8), four, six]).unwrap();
         let late = report(4, (3, 2), 7);
-        court.vote(0, 4, (3, 2), 7).unwrap();
-        court.promise(None, &[late, six]).unwrap();
-        assert_eq!(court.1.checked(), 5);
+        fixture.vote(0, 4, (3, 2), 7).unwrap();
+        fixture.promise(None, &[late, six]).unwrap();
+        assert_eq!(fixture.1.checked(), 5);
     }
 
     #[test]
-    fn a_vote_that_is_left_out_or_lowered_is_found() {
+    fn omitted_or_lowered_accept_fails() {
         let (four, six) = (report(4, (2, 1), 7), report(6, (1, 0), 9));
-        let error = |reports: &[Report]| Court::new().promise(None, reports).unwrap_err();
+        let error = |reports: &[Report]| Fixture::new().promise(None, reports).unwrap_err();
         assert_eq!(
             error(&[four]),
-            "r1 promises 3.r3 and leaves out its vote in slot 6 at 1.r1"
+            "r1 sent a promise for ballot 3.r3 that omits the accept on its disk for slot 6 at \
+             ballot 1.r1"
         );
         assert_eq!(
             error(&[report(4, (1, 0), 7), six]),
-            "r1 promises 3.r3 and reports a vote in slot 4 at 1.r1, and has voted at 2.r2"
+            "r1 sent a promise for ballot 3.r3 that reports an accept for slot 4 at ballot 1.r1, \
+             but its disk holds one at the higher ballot 2.r2"
         );
-        Court::new().promise(Some(7), &[four]).unwrap_err();
+        Fixture::new().promise(Some(7), &[four]).unwrap_err();
     }
 
     #[test]
-    fn a_report_that_cannot_be_is_found() {
+    fn impossible_report_fails() {
         let six = report(6, (1, 0), 9);
-        let error = |first: Report| Court::new().promise(None, &[first, six]).unwrap_err();
+        let error = |first: Report| Fixture::new().promise(None, &[first, six]).unwrap_err();
         assert_eq!(
             error(report(4, (3, 2), 7)),
-            "r1 promises 3.r3 and reports a vote in slot 4 at 3.r3 for a value that was not \
-             proposed there"
+            "r1 sent a promise for ballot 3.r3 that reports an accept for slot 4 at ballot 3.r3 \
+             with a value that was never proposed at that ballot"
         );
         error(report(4, (2, 1), 8));
         assert_eq!(
             error(report(4, (4, 0), 7)),
-            "r1 promises 3.r3 and reports a vote in slot 4 at 4.r1"
+            "r1 sent a promise for ballot 3.r3 that reports an accept for slot 4 at the higher \
+             ballot 4.r1"
         );
         assert_eq!(
             error(chosen(4, 7)),
-            "r1 promises 3.r3 and reports a value as chosen in slot 4, which is not"
+            "r1 sent a promise for ballot 3.r3 that reports a value as chosen for slot 4, but no \
+             quorum has that value on disk"
         );
         error(chosen(2, 9));
     }
 
     #[test]
-    fn a_vote_below_a_promise_was_told_of_by_it() {
-        let mut court = Court::new();
+    fn accept_below_a_sent_promise_must_have_been_reported() {
+        let mut fixture = Fixture::new();
         let (four, unsynced) = (report(4, (2, 1), 7), report(5, (1, 0), 8));
         let six = report(6, (1, 0), 9);
-        court.promise(Some(9), &[four, unsynced, six]).unwrap();
-        court.vote(0, 5, (1, 0), 8).unwrap();
-        court.vote(0, 4, (1, 0), 7).unwrap();
-        court.vote(0, 7, (3, 2), 9).unwrap();
-        court.vote(1, 7, (2, 1), 9).unwrap();
-        court.vote(0, 9, (2, 1), 9).unwrap();
-        court.vote(0, 3, (2, 1), 9).unwrap();
+        fixture.promise(Some(9), &[four, unsynced, six]).unwrap();
+        fixture.vote(0, 5, (1, 0), 8).unwrap();
+        fixture.vote(0, 4, (1, 0), 7).unwrap();
+        fixture.vote(0, 7, (3, 2), 9).unwrap();
+        fixture.vote(1, 7, (2, 1), 9).unwrap();
+        fixture.vote(0, 9, (2, 1), 9).unwrap();
+        fixture.vote(0, 3, (2, 1), 9).unwrap();
         for (slot, ballot, value) in [(5, (2, 1), 8), (6, (2, 1), 9), (7, (2, 1), 9)] {
-            let mut court = Court(court.0.clone(), court.1.clone());
+            let mut fixture = Fixture(fixture.0.clone(), fixture.1.clone());
             assert_eq!(
-                court.vote(0, slot, ballot, value).unwrap_err(),
+                fixture.vote(0, slot, ballot, value).unwrap_err(),
                 format!(
-                    "r1 has a vote in slot {slot} at 2.r2, of which its promise of 3.r3 says \
-                     nothing"
+                    "r1 stored an accept for slot {slot} at ballot 2.r2 after sending a promise \
+                     for the higher ballot 3.r3 that did not report it"
                 )
             );
         }
-        assert_eq!(court.1.checked(), 3);
+        assert_eq!(fixture.1.checked(), 3);
     }
 
     #[test]
-    fn a_vote_that_a_repair_gave_up_may_survive_a_power_loss_and_is_not_cast_later() {
-        let mut court = Court::new();
+    fn accept_lost_in_a_repair_may_reappear_only_at_a_power_loss() {
+        let mut fixture = Fixture::new();
         let (ballot, below) = ((3, 1), 3);
         let repaired = synod_adapter::fact::Fact::Repaired { ballot, below };
-        court.hear(&Signal::Ready(R1)).unwrap();
-        court.hear(&Signal::Fact(R1, &repaired)).unwrap();
-        court.promise(None, &[]).unwrap();
-        court.vote(0, 7, (2, 1), 9).unwrap_err();
-        court.hear(&Signal::PowerLost(R1)).unwrap();
-        court.vote(0, 8, (2, 1), 9).unwrap();
-        court.vote(0, 9, (3, 1), 9).unwrap_err();
+        fixture.hear(&Signal::Ready(R1)).unwrap();
+        fixture.hear(&Signal::Fact(R1, &repaired)).unwrap();
+        fixture.promise(None, &[]).unwrap();
+        fixture.vote(0, 7, (2, 1), 9).unwrap_err();
+        fixture.hear(&Signal::PowerLost(R1)).unwrap();
+        fixture.vote(0, 8, (2, 1), 9).unwrap();
+        fixture.vote(0, 9, (3, 1), 9).unwrap_err();
     }
 
     #[test]
-    fn the_votes_of_a_boot_rise() {
-        let mut court = Court::new();
-        court.hear(&Signal::Ready(R1)).unwrap();
-        court.vote(0, 7, (1, 1), 9).unwrap();
-        court.vote(0, 8, (2, 2), 9).unwrap();
-        court.vote(0, 9, (2, 2), 9).unwrap();
-        court.vote(1, 9, (1, 2), 9).unwrap();
-        assert_eq!(court.1.checked(), 3);
+    fn accept_ballots_never_decrease_within_a_boot() {
+        let mut fixture = Fixture::new();
+        fixture.hear(&Signal::Ready(R1)).unwrap();
+        fixture.vote(0, 7, (1, 1), 9).unwrap();
+        fixture.vote(0, 8, (2, 2), 9).unwrap();
+        fixture.vote(0, 9, (2, 2), 9).unwrap();
+        fixture.vote(1, 9, (1, 2), 9).unwrap();
+        assert_eq!(fixture.1.checked(), 3);
         assert_eq!(
-            court.vote(0, 9, (1, 1), 9).unwrap_err(),
-            "r1 votes in slot 9 at 1.r2, after it voted at 2.r3"
+            fixture.vote(0, 9, (1, 1), 9).unwrap_err(),
+            "r1 accepted slot 9 at ballot 1.r2, although it had already accepted a value at the \
+             higher ballot 2.r3"
         );
         for again in [(7, (1, 1), 9), (8, (2, 2), 9)] {
-            court.vote(0, again.0, again.1, again.2).unwrap();
+            fixture.vote(0, again.0, again.1, again.2).unwrap();
         }
         for ends in [Signal::Boot(R1), Signal::PowerLost(R1)] {
-            let mut court = Court(court.0.clone(), court.1.clone());
-            court.hear(&ends).unwrap();
-            court.vote(0, 7, (1, 1), 9).unwrap();
-            court.hear(&Signal::Ready(R1)).unwrap();
-            court.vote(0, 8, (2, 2), 9).unwrap();
-            // What an earlier boot voted may be written anew as well.
-            court.vote(0, 7, (1, 1), 9).unwrap();
-            court.vote(0, 6, (1, 1), 9).unwrap_err();
+            let mut fixture = Fixture(fixture.0.clone(), fixture.1.clone());
+            fixture.hear(&ends).unwrap();
+            fixture.vote(0, 7, (1, 1), 9).unwrap();
+            fixture.hear(&Signal::Ready(R1)).unwrap();
+            fixture.vote(0, 8, (2, 2), 9).unwrap();
+            // An accept of an earlier boot may be rewritten too.
+            fixture.vote(0, 7, (1, 1), 9).unwrap();
+            fixture.vote(0, 6, (1, 1), 9).unwrap_err();
         }
     }
 }

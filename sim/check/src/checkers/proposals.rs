@@ -1,13 +1,17 @@
-//! A proposal is safe: among some majority of replicas that promised its ballot, the vote at the
-//! highest ballot that they reported for its slot is for its value, or none of them reported any.
+//! The `proposals` check: every proposed value is safe (Lamport, *Paxos Made Simple*, P2c).
 //!
-//! Promises count when they have come to the candidate, as they were sent. Its promise to itself is
-//! never sent; in its place stands the highest vote below the ballot that its media hold,
-//! and any higher proposal of the slot, for which it may have voted in memory; or nothing, where it
-//! has repaired a damaged log and no quorum rests on what it lost ([`Ghost::may_have_lost`]). A value
-//! that is chosen is always safe, whoever told the proposer of it.
+//! A leader proposes only at its own ballot. Some majority must have promised that ballot for the
+//! slot, and either the highest accept that those replicas reported is for the proposed value, or
+//! they reported none. A promise counts once the candidate has received it uncorrupted.
 //!
-//! (Lamport, *Paxos Made Simple*, P2c.)
+//! The candidate's promise to itself is never sent. The checker assumes that it reports either the
+//! highest accept below the ballot on the candidate's disk, or any later proposal below the ballot,
+//! which the candidate may have accepted in memory.
+//!
+//! **Needs:** a disk reader and a message reader.
+//!
+//! **Exceptions:** The chosen value is always safe, however the leader learned it. A leader is not
+//! bound by an accept that it lost in a completed repair ([`Ghost::may_have_lost`]).
 
 use smallvec::SmallVec;
 use synod_adapter::ids::Node;
@@ -17,15 +21,15 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
 
-/// How strongly a promise binds a slot to a value: a value that is chosen above all votes, and no
-/// vote below them.
+/// The precedence of a report in phase 1. A chosen value outranks every accept, and accepts rank by
+/// ballot. The default stands for no accept and ranks lowest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 struct Rank {
     chosen: bool,
     ballot: BallotWord,
 }
 
-/// What one replica has told of a slot.
+/// One replica's phase 1 report for a slot.
 #[derive(Clone, Copy, Debug)]
 struct Told {
     node: Node,
@@ -33,11 +37,12 @@ struct Told {
     value: u64,
 }
 
-/// The checker.
+/// Checks that every proposed value is safe.
 #[derive(Clone, Debug)]
 pub struct Proposals {
     replicas: u8,
-    /// The last proposal, which goes to one peer after the other.
+    /// The last proposal. A leader sends it to each peer in turn, and only the first copy is
+    /// checked.
     last: Option<(Node, BallotWord, u64, u64)>,
     checked: u64,
 }
@@ -55,7 +60,7 @@ impl Checker for Proposals {
         }
     }
 
-    fn hear(&mut self, ghost: &Ghost, signal: &Signal<'_>) -> Finding {
+    fn hear(&mut self, model: &Ghost, signal: &Signal<'_>) -> Finding {
         let Signal::Claim(
             node,
             Claim::Proposal {
@@ -69,20 +74,21 @@ impl Checker for Proposals {
         };
         let ballot = BallotWord::of(*ballot);
         if self.last.replace((node, ballot, *slot, *value)) == Some((node, ballot, *slot, *value))
-            || !ghost.reads_media()
+            || !model.reads_media()
         {
             return Ok(());
         }
         self.checked += 1;
         if ballot.owner() != node {
             return Err(format!(
-                "{node} proposes in slot {slot} at {ballot}, which is not its own"
+                "{node} proposed a value for slot {slot} at ballot {ballot}, which belongs to \
+                 another replica"
             ));
         }
-        if ghost.chosen(*slot) == Some(*value) {
+        if model.chosen(*slot) == Some(*value) {
             return Ok(());
         }
-        self.judge(ghost, node, ballot, *slot, *value)
+        self.judge(model, node, ballot, *slot, *value)
     }
 
     fn checked(&self) -> u64 {
@@ -93,24 +99,28 @@ impl Checker for Proposals {
 impl Proposals {
     fn judge(
         &self,
-        ghost: &Ghost,
+        model: &Ghost,
         leader: Node,
         ballot: BallotWord,
         slot: u64,
         value: u64,
     ) -> Finding {
-        let told = told(ghost, leader, ballot, slot);
+        let reports = told(model, leader, ballot, slot);
         let quorum = usize::from(self.replicas) / 2 + 1;
-        // A majority of those that have told nothing above a rank.
+        // Whether a majority reported nothing above `rank`.
         let is_majority = |rank: Rank| {
             let mut nodes = 0u64;
-            for told in told.iter().filter(|told| told.rank <= rank) {
-                nodes |= 1 << told.node.0;
+            for report in reports.iter().filter(|report| report.rank <= rank) {
+                nodes |= 1 << report.node.0;
             }
             nodes.count_ones() as usize >= quorum
         };
-        let bound = |told: &&Told| told.rank == Rank::default() || told.value == value;
-        if told.iter().filter(bound).any(|told| is_majority(told.rank)) {
+        let allows_value = |report: &&Told| report.rank == Rank::default() || report.value == value;
+        if reports
+            .iter()
+            .filter(allows_value)
+            .any(|report| is_majority(report.rank))
+        {
             return Ok(());
         }
         let all = Rank {
@@ -119,45 +129,46 @@ impl Proposals {
         };
         if is_majority(all) {
             Err(format!(
-                "{leader} proposes a value in slot {slot} at {ballot} that no majority of the \
-                 promises allows"
+                "{leader} proposed a value for slot {slot} at ballot {ballot}, but the promises \
+                 that it received require a different, previously accepted value"
             ))
         } else {
             Err(format!(
-                "{leader} proposes in slot {slot} at {ballot}, and no majority has promised that \
-                 and told it of the slot"
+                "{leader} proposed a value for slot {slot} at ballot {ballot} before a quorum had \
+                 sent it promises that cover that slot"
             ))
         }
     }
 }
 
-/// What each replica that promised the ballot has told the leader of the slot.
-fn told(ghost: &Ghost, leader: Node, ballot: BallotWord, slot: u64) -> SmallVec<[Told; 8]> {
+/// Returns the reports for `slot` that `leader` received for `ballot`, plus every report that its
+/// promise to itself may have contained.
+fn told(model: &Ghost, leader: Node, ballot: BallotWord, slot: u64) -> SmallVec<[Told; 8]> {
     let nothing = |node| Told {
         node,
         rank: Rank::default(),
         value: 0,
     };
-    let mut told = SmallVec::new();
-    for page in ghost.grants().of(ballot) {
+    let mut reports = SmallVec::new();
+    for page in model.grants().of(ballot) {
         if page.heard && page.by != leader && page.covers(slot) {
-            told.push(page.report(slot).map_or(nothing(page.by), |report| Told {
+            reports.push(page.report(slot).map_or(nothing(page.by), |report| Told {
                 node: page.by,
                 rank: rank(report),
                 value: report.value,
             }));
         }
     }
-    if ghost.promised(leader) >= ballot {
-        let least = ghost.tallies().vote_below(leader, slot, ballot);
-        let least = least.filter(|vote| !ghost.may_have_lost(leader, slot, vote.ballot));
+    if model.promised(leader) >= ballot {
+        let least = model.tallies().vote_below(leader, slot, ballot);
+        let least = least.filter(|vote| !model.may_have_lost(leader, slot, vote.ballot));
         let least = least.map_or(BallotWord::NONE, |vote| vote.ballot);
         if least == BallotWord::NONE {
-            told.push(nothing(leader));
+            reports.push(nothing(leader));
         }
-        let tallies = ghost.tallies().of(slot).iter();
-        let may_be_voted = tallies.filter(|tally| (least..ballot).contains(&tally.ballot));
-        told.extend(may_be_voted.map(|tally| Told {
+        let tallies = model.tallies().of(slot).iter();
+        let maybe_accepted = tallies.filter(|tally| (least..ballot).contains(&tally.ballot));
+        reports.extend(maybe_accepted.map(|tally| Told {
             node: leader,
             rank: Rank {
                 chosen: false,
@@ -166,7 +177,7 @@ fn told(ghost: &Ghost, leader: Node, ballot: BallotWord, slot: u64) -> SmallVec<
             value: tally.value,
         }));
     }
-    told
+    reports
 }
 
 fn rank(report: &Report) -> Rank {
@@ -188,28 +199,28 @@ mod tests {
 
     const BALLOT: (u64, u8) = (3, 0);
 
-    /// A ghost and the checker that asks it.
+    /// The reference model and the checker under test.
     #[derive(Clone)]
-    struct Court(Ghost, Proposals);
+    struct Fixture(Ghost, Proposals);
 
-    impl Court {
-        /// Five replicas; r1 has promised itself 3.r1.
+    impl Fixture {
+        /// Five replicas, of which r1 has durably promised its own ballot 3.r1.
         fn new() -> Self {
-            let mut court = Self(Ghost::new(5, true), Proposals::new(5));
-            court.tell(&Signal::Durable(Node(0), &Durable::Promise(BALLOT)));
-            court
+            let mut fixture = Self(Ghost::new(5, true), Proposals::new(5));
+            fixture.feed(&Signal::Durable(Node(0), &Durable::Promise(BALLOT)));
+            fixture
         }
 
-        fn tell(&mut self, signal: &Signal<'_>) {
+        fn feed(&mut self, signal: &Signal<'_>) {
             self.0.hear(signal).unwrap();
             self.1.hear(&self.0, signal).unwrap();
         }
 
-        /// The node promises 3.r1 from slot 4 on with these reports, and r1 hears it.
+        /// `node` sends a promise of 3.r1 that covers the slots from 4, and r1 receives it.
         fn promise(&mut self, node: u8, next: Option<u64>, reports: &[Report]) {
             let promise = page(next, reports);
-            self.tell(&Signal::Claim(Node(node), &Claim::Promise(promise.clone())));
-            self.tell(&Signal::Heard(Node(0), Node(node), &promise));
+            self.feed(&Signal::Claim(Node(node), &Claim::Promise(promise.clone())));
+            self.feed(&Signal::Heard(Node(0), Node(node), &promise));
         }
 
         fn vote(&mut self, node: u8, slot: u64, ballot: (u64, u8), value: u64) {
@@ -218,18 +229,18 @@ mod tests {
                 ballot,
                 value,
             };
-            self.tell(&Signal::Durable(Node(node), &vote));
+            self.feed(&Signal::Durable(Node(node), &vote));
         }
 
-        /// What is found when r1 proposes now.
+        /// Returns the finding if r1 were to propose `value` now.
         fn proposes(&self, slot: u64, value: u64) -> Finding {
-            let mut court = self.clone();
+            let mut fixture = self.clone();
             let claim = Claim::Proposal {
                 ballot: BALLOT,
                 slot,
                 value,
             };
-            court.1.hear(&court.0, &Signal::Claim(Node(0), &claim))
+            fixture.1.hear(&fixture.0, &Signal::Claim(Node(0), &claim))
         }
     }
 
@@ -253,123 +264,125 @@ mod tests {
 
     #[test]
     fn a_proposal_needs_a_majority_of_promises_for_its_slot() {
-        let mut court = Court::new();
-        court.promise(1, None, &[]);
-        court.promise(1, None, &[report(9, (1, 1), 7)]);
+        let mut fixture = Fixture::new();
+        fixture.promise(1, None, &[]);
+        fixture.promise(1, None, &[report(9, (1, 1), 7)]);
         assert_eq!(
-            court.proposes(4, 7).unwrap_err(),
-            "r1 proposes in slot 4 at 3.r1, and no majority has promised that and told it of the slot"
+            fixture.proposes(4, 7).unwrap_err(),
+            "r1 proposed a value for slot 4 at ballot 3.r1 before a quorum had sent it promises \
+             that cover that slot"
         );
-        court.promise(2, Some(8), &[]);
-        court.proposes(4, 7).unwrap();
-        court.proposes(3, 7).unwrap_err();
-        court.proposes(8, 7).unwrap_err();
-        court.promise(2, None, &[]);
-        court.proposes(8, 7).unwrap();
+        fixture.promise(2, Some(8), &[]);
+        fixture.proposes(4, 7).unwrap();
+        fixture.proposes(3, 7).unwrap_err();
+        fixture.proposes(8, 7).unwrap_err();
+        fixture.promise(2, None, &[]);
+        fixture.proposes(8, 7).unwrap();
         let claim = Claim::Proposal {
             ballot: (3, 1),
             slot: 4,
             value: 7,
         };
-        let error = court.1.hear(&court.0, &Signal::Claim(Node(0), &claim));
+        let error = fixture.1.hear(&fixture.0, &Signal::Claim(Node(0), &claim));
         assert_eq!(
             error.unwrap_err(),
-            "r1 proposes in slot 4 at 3.r2, which is not its own"
+            "r1 proposed a value for slot 4 at ballot 3.r2, which belongs to another replica"
         );
-        assert_eq!(court.1.checked(), 1);
+        assert_eq!(fixture.1.checked(), 1);
     }
 
     #[test]
-    fn a_promise_counts_once_it_has_come_and_until_the_next_boot() {
-        let mut court = Court::new();
+    fn promise_counts_from_its_arrival_until_the_candidate_restarts() {
+        let mut fixture = Fixture::new();
         let promise = page(None, &[]);
         for node in 1..3 {
             let claim = Claim::Promise(promise.clone());
-            court.tell(&Signal::Claim(Node(node), &claim));
-            court.tell(&Signal::Heard(Node(0), Node(1), &promise));
+            fixture.feed(&Signal::Claim(Node(node), &claim));
+            fixture.feed(&Signal::Heard(Node(0), Node(1), &promise));
         }
-        court.proposes(4, 7).unwrap_err();
-        court.tell(&Signal::Heard(Node(0), Node(2), &page(Some(9), &[])));
-        court.tell(&Signal::Heard(Node(3), Node(2), &promise));
-        court.proposes(4, 7).unwrap_err();
-        court.tell(&Signal::Heard(Node(0), Node(2), &promise));
-        court.proposes(4, 7).unwrap();
-        court.tell(&Signal::Boot(Node(1)));
-        court.proposes(4, 7).unwrap();
-        court.tell(&Signal::Boot(Node(0)));
-        court.proposes(4, 7).unwrap_err();
+        fixture.proposes(4, 7).unwrap_err();
+        fixture.feed(&Signal::Heard(Node(0), Node(2), &page(Some(9), &[])));
+        fixture.feed(&Signal::Heard(Node(3), Node(2), &promise));
+        fixture.proposes(4, 7).unwrap_err();
+        fixture.feed(&Signal::Heard(Node(0), Node(2), &promise));
+        fixture.proposes(4, 7).unwrap();
+        fixture.feed(&Signal::Boot(Node(1)));
+        fixture.proposes(4, 7).unwrap();
+        fixture.feed(&Signal::Boot(Node(0)));
+        fixture.proposes(4, 7).unwrap_err();
     }
 
     #[test]
-    fn the_highest_vote_of_some_majority_binds() {
-        let mut court = Court::new();
-        court.promise(1, None, &[report(5, (2, 1), 7)]);
-        court.promise(2, None, &[report(5, (1, 1), 8)]);
-        court.proposes(5, 7).unwrap();
+    fn proposal_must_match_the_highest_accept_of_some_majority() {
+        let mut fixture = Fixture::new();
+        fixture.promise(1, None, &[report(5, (2, 1), 7)]);
+        fixture.promise(2, None, &[report(5, (1, 1), 8)]);
+        fixture.proposes(5, 7).unwrap();
         assert_eq!(
-            court.proposes(5, 8).unwrap_err(),
-            "r1 proposes a value in slot 5 at 3.r1 that no majority of the promises allows"
+            fixture.proposes(5, 8).unwrap_err(),
+            "r1 proposed a value for slot 5 at ballot 3.r1, but the promises that it received \
+             require a different, previously accepted value"
         );
-        court.proposes(5, 9).unwrap_err();
-        court.proposes(6, 9).unwrap();
-        court.promise(3, None, &[]);
-        court.proposes(5, 8).unwrap();
-        court.proposes(5, 9).unwrap_err();
-        court.promise(4, None, &[]);
-        court.proposes(5, 9).unwrap();
+        fixture.proposes(5, 9).unwrap_err();
+        fixture.proposes(6, 9).unwrap();
+        fixture.promise(3, None, &[]);
+        fixture.proposes(5, 8).unwrap();
+        fixture.proposes(5, 9).unwrap_err();
+        fixture.promise(4, None, &[]);
+        fixture.proposes(5, 9).unwrap();
     }
 
     #[test]
-    fn the_leaders_own_votes_are_read_off_its_media() {
-        let mut court = Court::new();
-        court.promise(1, None, &[]);
-        court.promise(2, None, &[]);
-        court.vote(0, 5, (2, 1), 7);
-        court.proposes(5, 7).unwrap();
-        court.proposes(5, 8).unwrap_err();
-        court.vote(1, 6, (2, 1), 7);
-        court.proposes(6, 7).unwrap();
-        court.proposes(6, 8).unwrap();
-        court.vote(1, 5, (1, 1), 8);
-        court.proposes(5, 8).unwrap_err();
+    fn leader_is_bound_by_the_accepts_on_its_own_disk() {
+        let mut fixture = Fixture::new();
+        fixture.promise(1, None, &[]);
+        fixture.promise(2, None, &[]);
+        fixture.vote(0, 5, (2, 1), 7);
+        fixture.proposes(5, 7).unwrap();
+        fixture.proposes(5, 8).unwrap_err();
+        fixture.vote(1, 6, (2, 1), 7);
+        fixture.proposes(6, 7).unwrap();
+        fixture.proposes(6, 8).unwrap();
+        fixture.vote(1, 5, (1, 1), 8);
+        fixture.proposes(5, 8).unwrap_err();
     }
 
     #[test]
-    fn a_leader_that_was_repaired_is_not_bound_by_votes_that_it_may_have_lost() {
-        let mut court = Court(Ghost::new(5, true), Proposals::new(5));
+    fn repaired_leader_is_not_bound_by_lost_accepts() {
+        let mut fixture = Fixture(Ghost::new(5, true), Proposals::new(5));
         for slot in 4..6 {
-            court.vote(0, slot, (1, 1), 7);
+            fixture.vote(0, slot, (1, 1), 7);
         }
         let repaired = Fact::Repaired {
             ballot: (2, 1),
             below: 5,
         };
-        court.tell(&Signal::Fact(Node(0), &repaired));
-        court.tell(&Signal::Durable(Node(0), &Durable::Promise(BALLOT)));
-        court.promise(1, None, &[]);
-        court.promise(2, None, &[]);
-        // Three others are a majority without it, and two are not.
-        court.proposes(5, 8).unwrap();
-        court.proposes(4, 8).unwrap_err();
-        court.proposes(4, 7).unwrap();
+        fixture.feed(&Signal::Fact(Node(0), &repaired));
+        fixture.feed(&Signal::Durable(Node(0), &Durable::Promise(BALLOT)));
+        fixture.promise(1, None, &[]);
+        fixture.promise(2, None, &[]);
+        // The two promises are a majority only together with the leader's own report.
+        fixture.proposes(5, 8).unwrap();
+        fixture.proposes(4, 8).unwrap_err();
+        fixture.proposes(4, 7).unwrap();
     }
 
     #[test]
-    fn what_is_chosen_is_safe_and_binds_above_all_votes() {
-        let mut court = Court::new();
-        court.promise(1, None, &[report(5, (2, 1), 7)]);
+    fn chosen_value_is_safe_and_outranks_all_accepts() {
+        let mut fixture = Fixture::new();
+        fixture.promise(1, None, &[report(5, (2, 1), 7)]);
         let chosen = Report {
             chosen: true,
             ..report(5, (0, 0), 8)
         };
-        court.promise(2, None, &[chosen]);
-        court.proposes(5, 8).unwrap();
-        court.proposes(5, 7).unwrap_err();
-        let mut court = Court::new();
+        fixture.promise(2, None, &[chosen]);
+        fixture.proposes(5, 8).unwrap();
+        fixture.proposes(5, 7).unwrap_err();
+        let mut fixture = Fixture::new();
         for node in 1..4 {
-            court.vote(node, 5, (1, 1), 7);
+            fixture.vote(node, 5, (1, 1), 7);
         }
-        court.proposes(5, 7).unwrap();
-        court.proposes(5, 8).unwrap_err();
+        fixture.proposes(5, 7).unwrap();
+        fixture.proposes(5, 8).unwrap_err();
     }
 }

@@ -1,29 +1,32 @@
-//! Makes one struct of a list of checkers, so that a new one is one line there: whoever judges
-//! hears what it wants to hear, in the order of the list.
+//! [`Violation`], and the `checkers!` macro.
+//!
+//! The macro turns a list of checkers into one struct with static dispatch. Checkers receive a
+//! signal in list order, so that order decides which of two violations is reported. A set of checks
+//! is a `u32` with one bit per entry of `Checkers::NAMES`.
 
 use crate::checkers::signal::Finding;
 
-/// What is wrong.
+/// A violated property.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
-    /// The checker's name.
+    /// The name of the check that found the violation.
     pub check: &'static str,
-    /// What it says: names of replicas, slots and ballots, no times.
+    /// One sentence that states the violation with its replicas, slots and ballots, but no times.
     pub message: String,
 }
 
-/// A finding under the name of its checker.
+/// Attaches the name of a check to its finding.
 #[inline]
 pub(crate) fn named(check: &'static str, finding: Finding) -> Result<(), Violation> {
     finding.map_err(|message| Violation { check, message })
 }
 
-/// Who judges is a bit each, in the order of the names; the ghost is the first.
+/// The reference model's bit in a set of checks. The checkers' bits follow in list order.
 pub(crate) const GHOST: u32 = 1;
 
 macro_rules! checkers {
     ($($field:ident: $checker:ty,)+) => {
-        /// One of each; those that do not judge hear nothing.
+        /// One instance of every checker.
         #[derive(Clone)]
         struct Checkers {
             $($field: $checker,)+
@@ -32,8 +35,8 @@ macro_rules! checkers {
         impl Checkers {
             const NAMES: &'static [&'static str] = &[ghost::NAME, $(<$checker>::NAME,)+];
 
-            /// What each needs some of. Without media the ghost does not know what is chosen, whatever facts
-            /// there are.
+            /// The inputs of which each check needs at least one. The reference model needs a disk
+            /// reader, because instrumentation events alone never prove that a value is chosen.
             const NEEDS: &'static [(&'static str, Hears)] =
                 &[(ghost::NAME, Hears::MEDIA), $((<$checker>::NAME, <$checker>::NEEDS),)+];
 
@@ -41,8 +44,8 @@ macro_rules! checkers {
                 Self { $($field: <$checker>::new(replicas),)+ }
             }
 
-            /// A copy for a judge who knows nothing but what clients saw.
-            fn as_clients_saw(&self, replicas: u8) -> Self {
+            /// Returns a copy in which all but the black-box checkers are reset.
+            fn black_box_copy(&self, replicas: u8) -> Self {
                 Self {
                     $($field: if <$checker>::CLIENT_VISIBLE {
                         self.$field.clone()
@@ -52,7 +55,7 @@ macro_rules! checkers {
                 }
             }
 
-            /// The bits of those that judge from clients alone.
+            /// Returns the set of black-box checkers.
             fn client_visible() -> u32 {
                 let mut bit = GHOST;
                 let mut bits = 0;
@@ -63,35 +66,37 @@ macro_rules! checkers {
                 bits
             }
 
-            /// What these hear, and whether they ask the ghost.
-            fn needs(hearing: u32) -> (Hears, bool) {
+            /// Returns the kinds of signals that the checks in `listening` subscribe to, and
+            /// whether any of those checks uses the reference model.
+            fn needs(listening: u32) -> (Hears, bool) {
                 let mut bit = GHOST;
-                let mut needs = (Hears::default(), hearing & GHOST != 0);
+                let mut needs = (Hears::default(), listening & GHOST != 0);
                 $(
                     bit <<= 1;
-                    if hearing & bit != 0 {
+                    if listening & bit != 0 {
                         needs = (needs.0.and(<$checker>::HEARS), needs.1 || <$checker>::ASKS_GHOST);
                     }
                 )+
                 needs
             }
 
-            /// Tells those that hear; what one finds that does not judge is dropped.
+            /// Passes a signal to the checkers in `listening`. Only those in `enabled` may report a
+            /// violation.
             #[inline]
             fn hear(
                 &mut self,
-                (hearing, judging): (u32, u32),
+                (listening, enabled): (u32, u32),
                 kind: Hears,
-                ghost: &Ghost,
+                model: &Ghost,
                 signal: &Signal<'_>,
             ) -> Result<(), Violation> {
                 let mut bit = GHOST;
                 $(
                     bit <<= 1;
                     if <$checker>::HEARS.any(kind)
-                        && hearing & bit != 0
-                        && let Err(message) = self.$field.hear(ghost, signal)
-                        && judging & bit != 0
+                        && listening & bit != 0
+                        && let Err(message) = self.$field.hear(model, signal)
+                        && enabled & bit != 0
                     {
                         return Err(Violation { check: <$checker>::NAME, message });
                     }
@@ -101,15 +106,15 @@ macro_rules! checkers {
 
             fn close(
                 &mut self,
-                judging: u32,
-                ghost: &Ghost,
+                enabled: u32,
+                model: &Ghost,
                 ready_core: &[Node],
             ) -> Result<(), Violation> {
                 let mut bit = GHOST;
                 $(
                     bit <<= 1;
-                    if judging & bit != 0 {
-                        named(<$checker>::NAME, self.$field.close(ghost, ready_core))?;
+                    if enabled & bit != 0 {
+                        named(<$checker>::NAME, self.$field.close(model, ready_core))?;
                     }
                 )+
                 Ok(())

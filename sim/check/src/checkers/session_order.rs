@@ -1,6 +1,13 @@
-//! What a session promises: the result of a request, once given, never changes; each replica
-//! executes in the order of the log; and a client that waits for an answer before it asks again
-//! finds its operations ordered as it made them.
+//! The `session-order` check, which has three parts with different needs:
+//!
+//! | property | needs |
+//! |---|---|
+//! | All replies that replicas send to a request have the same result. | a message reader |
+//! | Within a boot, a replica executes requests in log order. | [`Fact::Executed`] events |
+//! | The operations of a client process take effect in program order. | log positions in replies |
+//!
+//! **Exceptions:** Consecutive reads may share a log position. An unknown outcome ends a process's
+//! sequence, because that operation may still take effect later.
 
 use std::collections::BTreeMap;
 
@@ -10,23 +17,20 @@ use synod_adapter::process::Acknowledged;
 use crate::checkers::checker::Checker;
 use crate::checkers::chunked::BySession;
 use crate::checkers::ghost::Ghost;
-use crate::checkers::signal::{Finding, Hears, Signal, of_node};
+use crate::checkers::signal::{Finding, Hears, READ, Signal, of_node, operation_at};
 use crate::trace::event::Outcome;
 
-/// The checker.
+/// Checks that results are stable and that execution follows log order and program order.
 #[derive(Clone, Debug)]
 pub struct SessionOrder {
-    /// Hashes of results, 0 for none.
+    /// The hash of each request's result, or 0 before its first reply.
     results: BySession<u64>,
-    /// The last place that each replica executed in its present boot.
+    /// The last log position that each replica executed in its current boot.
     executed: Vec<Option<(u64, u16)>>,
-    /// The place of each process's last operation.
+    /// The log position of each process's last operation.
     processes: BTreeMap<u32, (u64, u16)>,
     checked: u64,
 }
-
-/// A read carries the last slot that it saw with this index; it may share it with others.
-const READ: u16 = u16::MAX;
 
 impl Checker for SessionOrder {
     const NAME: &'static str = "session-order";
@@ -53,7 +57,8 @@ impl Checker for SessionOrder {
                 self.checked += 1;
                 if let Some(before) = before.filter(|before| *before >= here) {
                     return Err(format!(
-                        "{node} executes place {}.{} after {}.{}",
+                        "{node} executed log position {}.{} out of order: it had already executed \
+                         position {}.{}",
                         here.0, here.1, before.0, before.1
                     ));
                 }
@@ -67,7 +72,7 @@ impl Checker for SessionOrder {
                     ..
                 },
             ) => {
-                // Beyond the bound it is the check of exactly-once that complains.
+                // The `exactly-once` check reports a sequence number that is out of bounds.
                 let Some(known) = self.results.entry(*session, *sequence) else {
                     return Ok(());
                 };
@@ -77,8 +82,8 @@ impl Checker for SessionOrder {
                     self.checked += 1;
                     if before != result {
                         return Err(format!(
-                            "{node} gives request {sequence} of session {session} another result \
-                             than was given before"
+                            "{node} replied to request {sequence} of session {session} with a \
+                             result that differs from an earlier reply to the same request"
                         ));
                     }
                 }
@@ -93,10 +98,11 @@ impl Checker for SessionOrder {
                 if let Some(before) = before {
                     self.checked += 1;
                     if before > *here || (before == *here && here.1 != READ) {
-                        let ((slot, index), (earlier, at)) = (*here, before);
                         return Err(format!(
-                            "a client's operation took effect at {slot}.{index}, after its \
-                             earlier one at {earlier}.{at}"
+                            "program order violated: process {process} completed {} and then {}, \
+                             which is not later in the log",
+                            operation_at(before),
+                            operation_at(*here)
                         ));
                     }
                 }
@@ -125,12 +131,12 @@ mod tests {
     use synod_linearizability::history::operation::Return;
 
     fn after(signals: &[Signal<'_>]) -> Finding {
-        let (ghost, mut order) = (Ghost::new(3, false), SessionOrder::new(3));
+        let (model, mut order) = (Ghost::new(3, false), SessionOrder::new(3));
         let (last, first) = signals.split_last().unwrap();
         for signal in first {
-            order.hear(&ghost, signal).unwrap();
+            order.hear(&model, signal).unwrap();
         }
-        let finding = order.hear(&ghost, last);
+        let finding = order.hear(&model, last);
         assert!(order.checked() > 0);
         finding
     }
@@ -148,16 +154,17 @@ mod tests {
     #[test]
     fn a_result_never_changes() {
         let [one, again, other, next] = [done(0, 5), done(0, 5), done(0, 6), done(1, 6)];
-        let tell = |node, what| Signal::Acknowledged(Node(node), what);
-        after(&[tell(0, &one), tell(1, &next), tell(1, &again)]).unwrap();
+        let feed = |node, reply| Signal::Acknowledged(Node(node), reply);
+        after(&[feed(0, &one), feed(1, &next), feed(1, &again)]).unwrap();
         assert_eq!(
-            after(&[tell(0, &one), tell(1, &other)]).unwrap_err(),
-            "r2 gives request 0 of session 1 another result than was given before"
+            after(&[feed(0, &one), feed(1, &other)]).unwrap_err(),
+            "r2 replied to request 0 of session 1 with a result that differs from an earlier reply \
+             to the same request"
         );
     }
 
     #[test]
-    fn a_boot_executes_in_the_order_of_the_log() {
+    fn execution_follows_log_order_within_a_boot() {
         let at = |slot, index| Fact::Executed {
             slot,
             index,
@@ -177,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_finds_its_operations_in_its_order() {
+    fn operations_of_a_process_follow_program_order() {
         let ok = |slot, index| Outcome::Ok {
             result: Return::Done,
             place: Some((slot, index)),

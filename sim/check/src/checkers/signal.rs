@@ -1,5 +1,4 @@
-//! What checkers hear and say: the run's events, translated once by the suite into the terms of the
-//! protocol.
+//! The input and output types of checkers.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::{Client, Node};
@@ -8,46 +7,52 @@ use synod_linearizability::history::operation::Call;
 
 use crate::trace::event::Outcome;
 
-/// What a checker says: nothing, or what is wrong, for people. Names replicas, slots and ballots,
-/// never times.
+/// The result of a check: `Ok`, or one sentence that states the violation.
+///
+/// The sentence names replicas, slots and ballots, but no times. It feeds the failure's
+/// fingerprint, so rewording it needs a row in `reports/src/fingerprint/reworded/checkers.tsv`. The
+/// failure summary focuses on the first `slot N` in the sentence, or else on its first key or
+/// replica.
 pub type Finding = Result<(), String>;
 
-/// Something that checkers judge.
+/// An event of the run, decoded into protocol terms for the checkers.
 #[derive(Clone, Copy, Debug)]
 pub enum Signal<'a> {
-    /// A process started.
+    /// A replica's process started.
     Boot(Node),
-    /// A process finished its recovery.
+    /// A replica finished recovery.
     Ready(Node),
-    /// A node lost its power, and its process if it had one. What survived comes to be durable, in
-    /// any order.
+    /// A replica lost power, whether or not its process was running. Unsynced records that survive
+    /// follow as [`Durable`](Self::Durable) signals, in any order.
     PowerLost(Node),
-    /// A replica says that it did something.
+    /// A replica reported an instrumentation event.
     Fact(Node, &'a Fact),
-    /// A replica's media hold something from now on.
+    /// A record became durable on a replica's disk.
     Durable(Node, &'a Durable),
-    /// A replica sends a peer a message that rests on something durable.
+    /// A replica sent a peer a promise, a proposal, or an acknowledgement of accepts.
     Claim(Node, &'a Claim),
-    /// A page of a promise comes to a replica, from another one; it may be damaged.
+    /// The first replica received a chunk of a promise from the second. It may be corrupted.
     Heard(Node, Node, &'a Promise),
-    /// A replica sends a client an acknowledgement.
+    /// A replica sent a client a successful reply.
     Acknowledged(Node, &'a Acknowledged),
-    /// A client started an operation.
+    /// A client process invoked an operation.
     Invoked(u32, &'a Call),
-    /// A client knows how its operation ended.
+    /// A client process completed its operation, possibly with an unknown outcome.
     Returned(u32, &'a Outcome),
-    /// A client hears what became of a request, by session and number: for the first time, late, or
-    /// again.
+    /// A client received a reply to the request (session, sequence number). Late and duplicate
+    /// replies are included.
     Answered(Client, (u64, u64), &'a Outcome),
-    /// A client hears that its session is gone, and nothing can have pushed it out.
+    /// A client was told that its session expired, although the session table cannot have been
+    /// full.
     SessionGone(Client, u64),
-    /// A client hears after all how an operation ended that it had given up as unknown.
+    /// A client process received a late reply to an operation that had an unknown outcome.
     Learned(u32, &'a Outcome),
-    /// The core has been healed for long; said again and again.
+    /// An observation period for leader stability began; see
+    /// [`Event::Lull`](crate::trace::event::Event::Lull).
     Lull,
 }
 
-/// A set of kinds of signals.
+/// A set of kinds of [`Signal`]s, as a bit mask.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Hears(u16);
 
@@ -64,36 +69,36 @@ impl Hears {
     pub const REPLIES: Self = Self(8);
     /// `Invoked`, `Returned`, `Answered`, `SessionGone` and `Learned`.
     pub const CLIENTS: Self = Self(16);
-    /// `Fact` of a recovery, a promise, or who leads.
+    /// Instrumentation events about recovery, repair, promises and leadership.
     pub const BALLOTS: Self = Self(32);
-    /// `Fact` of a vote.
+    /// Instrumentation events about accepts.
     pub const VOTED: Self = Self(64);
-    /// `Fact` of a slot that is chosen.
+    /// Instrumentation events about a committed value.
     pub const CHOSEN: Self = Self(128);
-    /// `Fact` of slots that are decided, of one that was applied, or of a snapshot that was installed.
+    /// Instrumentation events about the commit index, an applied slot, or an installed snapshot.
     pub const APPLIED: Self = Self(256);
-    /// `Fact` of an operation that was executed.
+    /// Instrumentation events about an executed request.
     pub const EXECUTED: Self = Self(512);
     /// `Lull`.
     pub const LULLS: Self = Self(1024);
-    /// All of them.
+    /// All kinds.
     pub const ALL: Self = Self(4095);
 
-    /// What can be told of a subject that does not show its media.
+    /// The kinds that are checked when the adapter has no disk reader.
     pub const WITHOUT_MEDIA: Self =
         Self(Self::ALL.0 & !(Self::MEDIA.0 | Self::CLAIMS.0 | Self::HEARD.0));
 
-    /// `Fact`.
+    /// All instrumentation events.
     const FACTS: Self = Self::BALLOTS
         .and(Self::VOTED)
         .and(Self::CHOSEN)
         .and(Self::APPLIED)
         .and(Self::EXECUTED);
 
-    /// What a subject has to show, where `Boot` and the like befall every one.
+    /// The kinds that show the behaviour of the system under test. The simulator causes the others.
     pub const SHOWN: Self = Self(Self::ALL.0 & !(Self::BOOTS.0 | Self::LULLS.0));
 
-    /// What can be told of this subject.
+    /// Returns the kinds that are available for `subject`.
     #[must_use]
     pub fn of(subject: &dyn Subject) -> Self {
         let facts = match subject.tells_facts() {
@@ -101,41 +106,44 @@ impl Hears {
             Facts::Applied => Self::APPLIED,
             Facts::All => Self::FACTS,
         };
-        let shown = if subject.shows_media() {
+        let available = if subject.shows_media() {
             Self::ALL
         } else {
             Self::WITHOUT_MEDIA
         };
-        Self(shown.0 & !Self::FACTS.0 | facts.0)
+        Self(available.0 & !Self::FACTS.0 | facts.0)
     }
 
-    /// What is missing for whoever needs any of these, when no others are told than those.
+    /// Returns the name of the missing input if none of these kinds is `available`.
+    ///
+    /// The names appear in result files: `media` is the disk reader, and `facts` are
+    /// instrumentation events.
     #[must_use]
-    pub const fn missing_in(self, told: Self) -> Option<&'static str> {
-        if self.any(told) {
+    pub const fn missing_in(self, available: Self) -> Option<&'static str> {
+        if self.any(available) {
             None
         } else if !self.any(Self::FACTS) {
             Some("media")
-        } else if told.any(Self::FACTS) {
+        } else if available.any(Self::FACTS) {
             Some("facts of ballots")
         } else {
             Some("facts")
         }
     }
 
-    /// Both sets.
+    /// Returns the union of the two sets.
     #[must_use]
     pub const fn and(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
-    /// What is in both.
+    /// Returns the intersection of the two sets.
     #[must_use]
     pub const fn within(self, other: Self) -> Self {
         Self(self.0 & other.0)
     }
 
-    /// Whether the sets share anything.
+    /// Returns whether the two sets intersect.
     #[inline]
     #[must_use]
     pub const fn any(self, other: Self) -> bool {
@@ -144,7 +152,7 @@ impl Hears {
 }
 
 impl Signal<'_> {
-    /// The kind of this signal.
+    /// Returns the kind of this signal.
     #[inline]
     #[must_use]
     pub const fn kind(&self) -> Hears {
@@ -182,19 +190,19 @@ impl Signal<'_> {
     }
 }
 
-/// A ballot in one word: the round above the node, so that words compare as ballots do. 0 is below
-/// every ballot that can be led.
+/// A ballot packed into a `u64` that orders like the ballot: the round in the upper 56 bits and the
+/// replica in the lower 8.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct BallotWord(u64);
 
 impl BallotWord {
-    /// Below every ballot.
+    /// No ballot. Lower than every ballot that a leader can use.
     pub const NONE: Self = Self(0);
 
-    /// Not below any ballot.
+    /// The highest ballot.
     pub const MAX: Self = Self(u64::MAX);
 
-    /// The word of a (round, node) pair. Rounds beyond 2^56 are all equal.
+    /// Packs a (round, replica) pair. Rounds from 2^56 on saturate to [`Self::MAX`].
     #[must_use]
     pub const fn of(pair: (u64, u8)) -> Self {
         if pair.0 >= 1 << 56 {
@@ -204,7 +212,7 @@ impl BallotWord {
         }
     }
 
-    /// The node that may lead it.
+    /// Returns the only replica that may lead at this ballot.
     #[must_use]
     pub const fn owner(self) -> Node {
         Node((self.0 & 0xff) as u8)
@@ -212,15 +220,28 @@ impl BallotWord {
 }
 
 impl std::fmt::Display for BallotWord {
-    /// `7.r2`.
+    /// Writes `round.replica`, such as `7.r2`.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}.r{}", self.0 >> 8, (self.0 & 0xff) + 1)
     }
 }
 
-/// The per-replica state of a checker: absent for a node that the cluster does not have.
+/// Returns the entry of `node` in a per-replica table, or a violation if there is no such replica.
 pub(crate) fn of_node<T>(nodes: &mut [T], node: Node) -> Result<&mut T, String> {
-    nodes
-        .get_mut(usize::from(node.0))
-        .ok_or_else(|| format!("{node} is not one of the cluster"))
+    nodes.get_mut(usize::from(node.0)).ok_or_else(|| {
+        format!("a checker received an event for {node}, which is outside the cluster")
+    })
+}
+
+/// The index in a read's log position, whose slot is the last one that the read saw.
+/// Several reads may share a position.
+pub(crate) const READ: u16 = u16::MAX;
+
+/// Describes the operation at a log position, for a violation message.
+pub(crate) fn operation_at((slot, index): (u64, u16)) -> String {
+    if index == READ {
+        format!("a read of the log up to slot {slot}")
+    } else {
+        format!("an operation at log position {slot}.{index}")
+    }
 }

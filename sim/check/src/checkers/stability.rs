@@ -1,14 +1,14 @@
-//! Stability: leadership comes to rest. Once the core has been healed for long, ballots do not rise
-//! for ever.
+//! The `stability` check: elections stop once the faults are healed.
 //!
-//! It verifies that of so many lulls in a row there is one in which nobody campaigns at a higher
-//! ballot than anybody before; each but the first is long enough for the most patient candidate to
-//! try again. Replicas outside the core count too: whoever is deaf or mute must not depose those
-//! who are well.
+//! Each [`Signal::Lull`] starts an observation period. The check fails if, in five consecutive
+//! periods, some replica campaigns at a higher ballot than any before. Every period but the first
+//! is long enough for the slowest candidate to retry. Replicas outside the healed core count too:
+//! one that cannot send or receive must not keep deposing a healthy leader.
 //!
-//! It does not verify who leads, that anybody does, or how soon: an election or two after the heal
-//! are no unrest, and a core without a leader is a stall, which `progress` finds. It knows
-//! campaigns from facts alone, so clients see nothing of it.
+//! **Needs:** instrumentation events ([`Fact::Campaigned`]).
+//!
+//! **Exceptions:** A few elections after the heal are allowed. The check does not require that a
+//! leader exists or is elected soon; the `progress` check reports a cluster without one.
 
 use synod_adapter::fact::Fact;
 
@@ -16,19 +16,20 @@ use crate::checkers::checker::Checker;
 use crate::checkers::ghost::Ghost;
 use crate::checkers::signal::{BallotWord, Finding, Hears, Signal};
 
-/// So many lulls in a row, each with a higher ballot than the last, are unrest.
+/// The number of consecutive periods with a rising ballot at which the check fails.
 const UNREST: u32 = 5;
 
-/// The checker.
+/// Checks that elections stop once the faults are healed.
 #[derive(Clone, Debug)]
 pub struct Stability {
-    /// The highest ballot that anybody campaigned for.
+    /// The highest ballot at which any replica has campaigned.
     highest: BallotWord,
-    /// What that was when the present lull began; none before the first.
+    /// The value of `highest` at the start of the current period, or `None` before the first
+    /// period.
     at_lull: Option<BallotWord>,
-    /// What it was when unrest began.
+    /// The value of `highest` at the start of the current streak of periods with a rising ballot.
     rising_from: BallotWord,
-    /// Lulls in a row, up to the last, in which it rose.
+    /// The length of that streak.
     restless: u32,
     checked: u64,
 }
@@ -64,7 +65,7 @@ impl Checker for Stability {
 }
 
 impl Stability {
-    /// A lull ends, if one had begun, and another begins.
+    /// Ends the current observation period, if any, and starts the next.
     fn on_lull(&mut self) -> Finding {
         let Some(before) = self.at_lull.replace(self.highest) else {
             return Ok(());
@@ -83,8 +84,8 @@ impl Stability {
         }
         let (from, to) = (self.rising_from, self.highest);
         Err(format!(
-            "ballots rose in each of {UNREST} lulls, from {from} to {to}, long after the core was \
-             healed"
+            "elections did not stop after the faults were healed: the highest ballot rose in \
+             {UNREST} consecutive observation periods, from {from} to {to}"
         ))
     }
 }
@@ -94,43 +95,43 @@ mod tests {
     use super::*;
     use synod_adapter::ids::Node;
 
-    /// A run in which r1 campaigns so often between a lull and the next.
+    /// Returns the finding of a run in which r1 campaigns `campaigns[i]` times in period `i`.
     fn after(campaigns: &[u64]) -> Finding {
-        let (ghost, mut stability) = (Ghost::new(3, false), Stability::new(3));
+        let (model, mut stability) = (Ghost::new(3, false), Stability::new(3));
         let mut round = 0;
         let mut campaign = |stability: &mut Stability, times: u64| {
             for _ in 0..times {
                 round += 1;
                 stability
                     .hear(
-                        &ghost,
+                        &model,
                         &Signal::Fact(Node(0), &Fact::Campaigned((round, 0))),
                     )
-                    .expect("a campaign alone is no unrest");
+                    .expect("a campaign by itself is not a violation");
             }
         };
         campaign(&mut stability, 9);
         stability
-            .hear(&ghost, &Signal::Lull)
-            .expect("chaos may be restless");
+            .hear(&model, &Signal::Lull)
+            .expect("campaigns in the fault phase do not count");
         for (lull, times) in (1..).zip(campaigns) {
             campaign(&mut stability, *times);
-            stability.hear(&ghost, &Signal::Lull)?;
+            stability.hear(&model, &Signal::Lull)?;
             assert_eq!(stability.checked(), lull);
         }
         Ok(())
     }
 
     #[test]
-    fn leadership_that_comes_to_rest_passes() {
+    fn elections_that_stop_pass() {
         assert_eq!(after(&[0]), Ok(()));
         assert_eq!(after(&[3, 1, 1, 1, 0, 1, 1, 1, 1]), Ok(()));
     }
 
     #[test]
-    fn ballots_that_rise_for_ever_fail() {
-        let message =
-            "ballots rose in each of 5 lulls, from 9.r1 to 14.r1, long after the core was healed";
+    fn ballots_that_keep_rising_fail() {
+        let message = "elections did not stop after the faults were healed: the highest ballot \
+                       rose in 5 consecutive observation periods, from 9.r1 to 14.r1";
         assert_eq!(after(&[1, 1, 1, 1, 1]), Err(message.to_owned()));
         assert!(after(&[0, 1, 2, 1, 3, 1]).is_err());
     }

@@ -1,8 +1,8 @@
-//! The suite: all checkers of a run as one observer. It translates an event once into a [`Signal`],
-//! tells the ghost, then whoever listens, and keeps the first violation.
+//! Runs all checkers of a run as one [`Observer`].
 //!
-//! A new checker is a file and a line in the list below. Deliveries and everything else that nobody
-//! listens to return at once.
+//! The suite decodes each event once into [`Signal`]s. It passes each signal to the reference model
+//! and then to the subscribed checkers, and keeps the first violation. An event that no checker
+//! subscribes to is not decoded.
 
 use std::ops::ControlFlow;
 
@@ -31,26 +31,26 @@ use crate::checkers::stability::Stability;
 use crate::trace::event::{Event, Stamp};
 use crate::trace::observer::Observer;
 
-/// Which checkers judge a run.
+/// The scope of checking, as selected by `--checks`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Checks {
-    /// Everything.
+    /// All checks.
     #[default]
     All,
-    /// Only what a client can see.
+    /// Only the black-box checks, which use nothing but client operations.
     Client,
 }
 
-/// What a suite is made of.
+/// The settings of a [`Suite`].
 #[derive(Clone)]
 pub struct SuiteConfig {
-    /// How many replicas.
+    /// The number of replicas.
     pub replicas: u8,
-    /// Reads the subject's bytes; without it nothing is known of media and messages.
+    /// The decoder of messages and disk contents. Without one, checks that need either are skipped.
     pub reader: Option<&'static dyn Reader>,
-    /// Which checkers judge.
+    /// Whether to run all checks or only the black-box checks.
     pub checks: Checks,
-    /// Who of them judges.
+    /// The checks within that scope that are enabled.
     pub jury: Jury,
 }
 
@@ -71,7 +71,7 @@ checkers! {
     stability: Stability,
 }
 
-/// All checkers of a run.
+/// The reference model and all checkers of a run.
 #[derive(Clone)]
 pub struct Suite {
     replicas: u8,
@@ -79,90 +79,92 @@ pub struct Suite {
     media: Vec<Box<dyn MediaReader>>,
     ghost: Ghost,
     checkers: Checkers,
-    /// Who judges.
+    /// The enabled checks, which may report a violation: one bit per entry of [`Self::NAMES`].
     judging: u32,
-    /// Who listens: whoever judges, and whoever an auditor needs to have listened.
+    /// The checkers that receive signals, as bits: the enabled ones, plus the black-box checkers if
+    /// an audit needs their state.
     hearing: u32,
-    /// What is told to anybody at all.
+    /// The kinds of signals that are available and that some checker needs.
     told: Hears,
-    /// The ghost listens.
+    /// Whether the reference model receives signals.
     haunted: bool,
+    /// A reusable buffer for the records that a disk reader decodes.
     found: Vec<Durable>,
     violation: Option<Violation>,
 }
 
 impl Suite {
-    /// The checkers' names.
+    /// The names of the suite's checks, starting with that of the reference model.
     pub const NAMES: &'static [&'static str] = Checkers::NAMES;
 
-    /// The checkers that find nothing to judge in this subject, each with what it does not show.
+    /// Returns the checks that cannot run on `subject`, each with the name of the missing input.
     pub fn unjudged(subject: &dyn Subject) -> impl Iterator<Item = (&'static str, &'static str)> {
-        let told = Hears::of(subject);
+        let available = Hears::of(subject);
         let needs = Checkers::NEEDS.iter();
-        needs.filter_map(move |(name, needs)| Some((*name, needs.missing_in(told)?)))
+        needs.filter_map(move |(name, needs)| Some((*name, needs.missing_in(available)?)))
     }
 
-    /// A suite that has seen nothing.
+    /// Creates a suite for a new run.
     #[must_use]
     pub fn new(config: SuiteConfig) -> Self {
         let SuiteConfig {
             replicas,
             reader,
             checks,
-            jury,
+            jury: filter,
         } = config;
-        let (all, heard) = match checks {
+        let (all, in_scope) = match checks {
             Checks::All => ((1 << Self::NAMES.len()) - 1, Hears::ALL),
             Checks::Client => (Checkers::client_visible(), Hears::CLIENTS),
         };
-        let named = Self::NAMES
+        let selected = Self::NAMES
             .iter()
             .enumerate()
-            .filter(|(_, name)| jury.has(name))
+            .filter(|(_, name)| filter.has(name))
             .map(|(at, _)| 1 << at);
-        let judging = all & named.fold(0, std::ops::BitOr::bitor);
+        let judging = all & selected.fold(0, std::ops::BitOr::bitor);
         let hearing = judging
-            | if jury.has(LAST_QUORUM_AUDIT) || jury.has(FENCING_AUDIT) {
+            | if filter.has(LAST_QUORUM_AUDIT) || filter.has(FENCING_AUDIT) {
                 Checkers::client_visible()
             } else {
                 0
             };
-        let (needs, haunted) = Checkers::needs(hearing);
-        let ghostly = if haunted {
+        let (needs, uses_model) = Checkers::needs(hearing);
+        let model_needs = if uses_model {
             ghost::HEARS
         } else {
             Hears::default()
         };
-        // What a message rests on is held against the media.
-        let shown = if reader.is_some_and(|reader| reader.media().is_some()) {
-            heard
+        // Messages are checked against disk contents, so they are of no use without a disk reader.
+        let available = if reader.is_some_and(|reader| reader.media().is_some()) {
+            in_scope
         } else {
-            heard.within(Hears::WITHOUT_MEDIA)
+            in_scope.within(Hears::WITHOUT_MEDIA)
         };
-        let told = needs.and(ghostly).within(shown);
+        let subscribed = needs.and(model_needs).within(available);
         let media = match reader {
-            Some(reader) if told.any(Hears::MEDIA) => {
+            Some(reader) if subscribed.any(Hears::MEDIA) => {
                 (0..replicas).filter_map(|_| reader.media()).collect()
             }
             _ => Vec::new(),
         };
-        let ghost = Ghost::new(replicas, !media.is_empty());
+        let model = Ghost::new(replicas, !media.is_empty());
         Self {
             replicas,
             reader,
             media,
-            ghost,
+            ghost: model,
             checkers: Checkers::new(replicas),
             judging,
             hearing,
-            told,
-            haunted,
+            told: subscribed,
+            haunted: uses_model,
             found: Vec::new(),
             violation: None,
         }
     }
 
-    /// Whether the checker of this name judges from clients alone.
+    /// Returns whether `name` is one of the suite's black-box checks.
     #[must_use]
     pub fn sees_as_clients(name: &str) -> bool {
         Self::NAMES
@@ -171,14 +173,14 @@ impl Suite {
             .is_some_and(|at| Checkers::client_visible() >> at & 1 == 1)
     }
 
-    /// The first thing that was found wrong.
+    /// Returns the first violation.
     #[must_use]
     pub const fn violation(&self) -> Option<&Violation> {
         self.violation.as_ref()
     }
 
-    /// Judges the end of the run: these replicas were healed, take part, and had the time to catch
-    /// up.
+    /// Runs the end-of-run checks. `ready_core` lists the replicas that were healed, are ready, and
+    /// had time to catch up.
     pub fn close(&mut self, ready_core: &[Node]) {
         if self.violation.is_none() {
             self.violation = self
@@ -188,8 +190,8 @@ impl Suite {
         }
     }
 
-    /// A judge of a fork who knows nothing but what clients saw so far. Operations that are open
-    /// stay so unless the fork ends them.
+    /// Returns a suite for an audit fork. It has only the black-box checkers, with their current
+    /// state. Pending operations stay pending unless the fork completes them.
     #[must_use]
     pub fn auditor(&self) -> Self {
         Self {
@@ -197,7 +199,7 @@ impl Suite {
             reader: None,
             media: Vec::new(),
             ghost: Ghost::new(self.replicas, false),
-            checkers: self.checkers.as_clients_saw(self.replicas),
+            checkers: self.checkers.black_box_copy(self.replicas),
             judging: self.hearing & Checkers::client_visible(),
             hearing: self.hearing & Checkers::client_visible(),
             told: self.told.within(Hears::CLIENTS),
@@ -207,12 +209,12 @@ impl Suite {
         }
     }
 
-    /// Whoever judges by what clients see does so from here on, if it listened.
+    /// Enables the black-box checkers that have been receiving signals while disabled.
     pub fn judge_clients(&mut self) {
         self.judging |= self.hearing & Checkers::client_visible();
     }
 
-    /// Whether the checker of this name judges.
+    /// Returns whether the check called `name` is enabled.
     #[must_use]
     pub fn judges(&self, name: &str) -> bool {
         Self::NAMES
@@ -221,7 +223,7 @@ impl Suite {
             .is_some_and(|at| self.judging >> at & 1 == 1)
     }
 
-    /// How many times each checker that judges really compared something.
+    /// Returns the number of comparisons that each enabled check has made.
     pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
         let judging = self.judging;
         let all =
@@ -231,13 +233,13 @@ impl Suite {
             .map(|(_, count)| count)
     }
 
-    /// The bytes that the suite accounts for, roughly.
+    /// Returns the suite's approximate memory usage in bytes.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         self.checkers.bytes() + self.ghost.bytes()
     }
 
-    /// Tells a signal to all who listen.
+    /// Checks a signal, and records the violation if there is one.
     fn tell(&mut self, signal: &Signal<'_>) -> ControlFlow<()> {
         match self.judge(signal) {
             Ok(()) => ControlFlow::Continue(()),
@@ -261,17 +263,17 @@ impl Suite {
             .hear((self.hearing, self.judging), kind, &self.ghost, signal)
     }
 
-    /// Reads something off a node's media and tells what is found.
+    /// Calls `decode` on the disk reader of `node`, and checks each durable record that it finds.
     fn read(
         &mut self,
         node: Node,
-        reading: impl FnOnce(&mut dyn MediaReader, &mut Vec<Durable>),
+        decode: impl FnOnce(&mut dyn MediaReader, &mut Vec<Durable>),
     ) -> ControlFlow<()> {
         let Some(media) = self.media.get_mut(usize::from(node.0)) else {
             return ControlFlow::Continue(());
         };
         let mut found = std::mem::take(&mut self.found);
-        reading(&mut **media, &mut found);
+        decode(&mut **media, &mut found);
         let flow = found
             .iter()
             .try_for_each(|durable| self.tell(&Signal::Durable(node, durable)));
@@ -280,7 +282,8 @@ impl Suite {
         flow
     }
 
-    /// A replica sent something: only what commits it is worth a look.
+    /// Checks a message that `node` sent. Only promises, proposals, acknowledgements of accepts,
+    /// and successful replies to clients produce a signal.
     fn sent(&mut self, node: Node, to: Endpoint, bytes: &[u8]) -> ControlFlow<()> {
         match (to, self.reader) {
             (Endpoint::Node(_), Some(reader)) if self.told.any(Hears::CLAIMS) => {
@@ -299,7 +302,7 @@ impl Suite {
         }
     }
 
-    /// Something came to a replica: only a promise is worth a look.
+    /// Checks a message that `node` received. Only a promise produces a signal.
     #[inline]
     fn delivered(&mut self, node: Node, from: Node, bytes: &[u8]) -> ControlFlow<()> {
         if let Some(reader) = self.reader

@@ -1,7 +1,8 @@
-//! What was proposed in each slot, at which ballot, and whose media hold a vote for it.
+//! The reference model's record of each slot's proposals, and of the replicas that durably accepted
+//! them.
 //!
-//! Nothing is forgotten: what replicas say that they applied is no proof that they will know it
-//! after the next power loss.
+//! Entries are never dropped. A replica that has applied a slot may still lose it at the next power
+//! loss.
 
 use smallvec::SmallVec;
 use synod_adapter::ids::Node;
@@ -9,29 +10,29 @@ use synod_adapter::ids::Node;
 use crate::checkers::chunked::Chunked;
 use crate::checkers::signal::BallotWord;
 
-/// What was proposed at one ballot in a slot, and who voted for it durably.
+/// The value proposed for a slot at one ballot, and the replicas that durably accepted it.
 #[derive(Clone, Copy, Debug)]
 pub struct Tally {
-    /// The ballot.
+    /// The ballot of the proposal.
     pub ballot: BallotWord,
-    /// A hash of the value.
+    /// The hash of the proposed value.
     pub value: u64,
-    /// A bit for each node.
+    /// The replicas with a durable accept, one bit each.
     pub voters: u64,
 }
 
 impl Tally {
-    /// Whether the node has a durable vote.
+    /// Returns whether `node` has durably accepted this proposal.
     #[must_use]
     pub const fn has_vote_of(&self, node: Node) -> bool {
         self.voters >> node.0 & 1 == 1
     }
 }
 
-/// Why there is no tally for a proposal.
+/// The reason why a proposal cannot be recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Refused {
-    /// The slot is beyond everything that a run can reach.
+    /// The slot is at or beyond [`BOUND`](crate::checkers::chunked::BOUND).
     OutOfReach,
     /// Another value was proposed in the slot at the same ballot.
     AnotherValue,
@@ -44,20 +45,20 @@ pub struct Tallies {
 }
 
 impl Tallies {
-    /// The tallies of a slot, in the order in which its values were proposed.
+    /// Returns the tallies of `slot`, in the order in which they were first seen.
     #[must_use]
     pub fn of(&self, slot: u64) -> &[Tally] {
         self.slots.get(slot).map_or(&[], |tallies| tallies)
     }
 
-    /// Whether the node has a durable vote in the slot at exactly this ballot.
+    /// Returns whether `node` has a durable accept for `slot` at exactly `ballot`.
     #[must_use]
     pub fn voted(&self, node: Node, slot: u64, ballot: BallotWord) -> bool {
         let has = |tally: &Tally| tally.ballot == ballot && tally.has_vote_of(node);
         self.of(slot).iter().any(has)
     }
 
-    /// What was proposed in the slot at this ballot.
+    /// Returns the hash of the value that was proposed for `slot` at `ballot`.
     #[must_use]
     pub fn proposed(&self, slot: u64, ballot: BallotWord) -> Option<u64> {
         let mut tallies = self.of(slot).iter();
@@ -66,14 +67,13 @@ impl Tallies {
             .map(|tally| tally.value)
     }
 
-    /// The highest of the node's durable votes in the slot below this ballot.
+    /// Returns the highest durable accept of `node` for `slot` below `ballot`.
     #[must_use]
     pub fn vote_below(&self, node: Node, slot: u64, ballot: BallotWord) -> Option<&Tally> {
         highest_below(self.of(slot), node, ballot)
     }
 
-    /// The highest of the node's durable votes below this ballot in each of these slots that has
-    /// one.
+    /// Like [`vote_below`](Self::vote_below), for each slot in `from..end` that has such an accept.
     pub fn votes_below(
         &self,
         node: Node,
@@ -85,10 +85,10 @@ impl Tallies {
             .filter_map(move |(slot, tallies)| Some((slot, highest_below(tallies, node, ballot)?)))
     }
 
-    /// The tally of a value that is proposed, or voted for.
+    /// Returns the tally of `value` for `slot` at `ballot`, creating it if needed.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if the slot is out of bounds or already has another value at this ballot.
     pub fn entry(
         &mut self,
         slot: u64,
@@ -115,7 +115,7 @@ impl Tallies {
         }
     }
 
-    /// The bytes that are held, shared or not.
+    /// Returns the heap usage in bytes, including chunks that are shared with copies.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.slots.bytes()
@@ -137,7 +137,7 @@ mod tests {
     const HIGH: BallotWord = BallotWord::of((2, 1));
 
     #[test]
-    fn the_highest_vote_below_a_ballot_is_found() {
+    fn finds_the_highest_accept_below_a_ballot() {
         let mut tallies = Tallies::default();
         for (slot, ballot, voters) in [(3, HIGH, 0b10), (3, LOW, 0b11), (70, LOW, 0b01)] {
             tallies.entry(slot, ballot, 7).unwrap().voters = voters;

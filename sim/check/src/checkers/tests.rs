@@ -578,6 +578,7 @@ fn model_keeps_the_fingerprints_of_commits_and_recovery() {
     );
     check_model(
         &[first, repaired(HIGH, 0), second],
-        "slot 0 is chosen at 1.r1 with the vote of r1, which had a damaged log and may have lost it",
+        "slot 0 is chosen at 1.r1 with the vote of r1, which had a damaged log and may have lost \
+         it",
     );
 }

@@ -1,8 +1,8 @@
-//! The judge of an audit's forks: each by what clients saw before the fork, and by its own reads of
-//! every key.
+//! The test oracle for an audit's forks. It checks a fork's final read of every key against the
+//! client history before the fork.
 //!
-//! The forks of one audit share what was found out about a key (see `linearizability::aftermath`).
-//! It holds whatever order they are judged in.
+//! All forks of one audit share an [`Aftermath`], which caches results per key. The verdicts do not
+//! depend on the order in which the forks are checked.
 
 use std::cell::RefCell;
 use std::ops::ControlFlow;
@@ -22,18 +22,18 @@ use crate::trace::observer::Observer;
 use crate::verdict::histories::{BUDGET, broken, given_up};
 use crate::verdict::{Closing, Judge};
 
-/// Judges one fork. A copy judges another.
+/// Checks one fork of an audit. Clone it for each further fork.
 #[derive(Clone)]
 pub struct Auditor {
     suite: Suite,
     /// The history before the fork.
     before: Rc<RefCell<Aftermath>>,
-    /// Reads that have not returned: by process, the key.
+    /// The process and key of each pending read.
     open: Vec<(u32, Text)>,
     reads: Vec<Read>,
 }
 
-/// A read that returned.
+/// A completed read.
 #[derive(Clone)]
 struct Read {
     key: Text,
@@ -56,7 +56,7 @@ impl Auditor {
             .open
             .iter()
             .position(|(open, _)| *open == process)
-            .expect("what returns was invoked");
+            .expect("a completed operation was invoked");
         let (_, key) = self.open.swap_remove(at);
         let Outcome::Ok { result, place } = outcome else {
             return;
@@ -76,7 +76,7 @@ impl Auditor {
         let mut closing = Closing::Passed;
         for Read { key, result, place } in &self.reads {
             let Return::Value(value) = result else {
-                return broken(key, Some("a read is answered as if it were a write"));
+                return broken(key, Some("a read received the reply of a write"));
             };
             match self
                 .before
@@ -98,7 +98,7 @@ impl Observer for Auditor {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
             Event::Invoked { process, call, .. } => {
-                assert!(call.action == Action::Get, "an audit does nothing but read");
+                assert!(call.action == Action::Get, "an audit invokes only reads");
                 self.open.push((*process, call.key.clone()));
             }
             Event::Returned {
@@ -138,7 +138,7 @@ mod tests {
     use synod_linearizability::checker::online::Online;
 
     #[test]
-    fn an_answer_without_a_value_is_no_read_of_an_absent_key() {
+    fn write_reply_does_not_pass_as_a_read_of_an_absent_key() {
         let passes = |result| {
             let suite = Suite::new(SuiteConfig {
                 replicas: 3,

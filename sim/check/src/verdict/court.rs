@@ -1,4 +1,7 @@
-//! The court: the suite of checkers, and linearizability of what clients saw.
+//! The standard test oracle of a run: the checker suite, the `linearizability` check, and coverage.
+//!
+//! The `linearizability` check requires that the client history of every key is linearizable. It is
+//! black-box and runs at the end. If its search exceeds the budget, the run is inconclusive.
 
 use std::ops::ControlFlow;
 
@@ -21,14 +24,14 @@ use crate::verdict::standings::Standings;
 use crate::verdict::states::States;
 use crate::verdict::{Closing, Judge, Phase, Reached};
 
-/// Judges a run.
+/// Runs all enabled checkers and the linearizability check on a run, and measures its coverage.
 #[derive(Clone)]
 pub struct Court {
     suite: Suite,
     history: Online,
-    /// Whether histories are judged at all.
+    /// Whether the linearizability check is enabled.
     judges_histories: bool,
-    /// Operations of the history that was judged.
+    /// The number of operations that the linearizability check covered.
     judged: u64,
     standings: Standings,
     deliveries: Counter,
@@ -36,26 +39,26 @@ pub struct Court {
 }
 
 impl Court {
-    /// The checkers' names.
+    /// Returns the names of the suite's checks, followed by `linearizability`.
     pub fn names() -> impl Iterator<Item = &'static str> {
         Suite::NAMES.iter().copied().chain([LINEARIZABILITY])
     }
 
-    /// A court that has seen nothing.
+    /// Creates the oracle for a new run. The arguments are those of a [`SuiteConfig`].
     #[must_use]
     pub fn new(
         replicas: u8,
         reader: Option<&'static dyn Reader>,
         checks: Checks,
-        jury: Jury,
+        filter: Jury,
     ) -> Self {
-        let judges_histories = jury.has(LINEARIZABILITY);
+        let judges_histories = filter.has(LINEARIZABILITY);
         Self {
             suite: Suite::new(SuiteConfig {
                 replicas,
                 reader,
                 checks,
-                jury,
+                jury: filter,
             }),
             history: Online::new(),
             judges_histories,
@@ -151,7 +154,7 @@ impl Judge for Court {
         let (mut suite, mut history) = (self.suite.auditor(), self.history.clone());
         for sent in sent {
             returned(&mut history, sent.stamp, sent.process, &sent.outcome);
-            // What it finds, it keeps.
+            // The suite keeps any violation, and the auditor reports it later.
             let _ = suite.on(sent.stamp, &sent.as_event());
         }
         Auditor::new(suite, Aftermath::of(&history))

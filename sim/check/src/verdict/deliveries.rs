@@ -1,5 +1,5 @@
-//! How often each kind of message between replicas reached a leader, a candidate and a follower, and
-//! in which phase of the run. What never arrived where it would matter was never tried.
+//! Message coverage: how often each type of message between replicas reached a leader, a candidate
+//! and a follower in each phase. A combination that never occurs is a handler path left untested.
 
 use std::collections::BTreeMap;
 
@@ -11,12 +11,12 @@ use crate::trace::event::Event;
 use crate::verdict::Phase;
 use crate::verdict::standings::Standings;
 
-/// Counts.
+/// Counts deliveries by phase, message type and the receiver's role.
 #[derive(Clone)]
 pub(super) struct Counter {
     reader: Option<&'static dyn Reader>,
     phase: Phase,
-    /// By phase and kind.
+    /// The counts, indexed by phase and then by message type.
     counts: [Vec<Deliveries>; Phase::ALL.len()],
 }
 
@@ -30,7 +30,7 @@ impl Counter {
         }
     }
 
-    /// What comes from now on comes in this phase.
+    /// Attributes further deliveries to `phase`.
     pub const fn enter(&mut self, phase: Phase) {
         self.phase = phase;
     }
@@ -50,7 +50,7 @@ impl Counter {
         }
     }
 
-    /// By kind.
+    /// Returns the counts of each message type, summed over all phases.
     pub fn by_kind(&self) -> BTreeMap<String, Deliveries> {
         let mut sums = BTreeMap::<String, Deliveries>::new();
         for counts in &self.counts {
@@ -61,7 +61,7 @@ impl Counter {
         sums
     }
 
-    /// By phase and kind, the initials of the roles that got one.
+    /// Returns the initials of the roles that received each message type, by phase.
     pub fn cells(&self) -> Cells {
         let phases = Phase::ALL.iter().zip(&self.counts);
         let cells = phases.map(|(phase, counts)| {
@@ -110,7 +110,7 @@ mod tests {
                 counter.on(&event, standings);
             }
         };
-        let told = [
+        let steps = [
             (Fact::Promised((1, 0)), 2),
             (Fact::Led((1, 0)), 4),
             (Fact::SteppedDown((1, 0)), 8),
@@ -124,7 +124,7 @@ mod tests {
             node: ONE,
             fact: campaigned,
         });
-        for (fact, times) in &told {
+        for (fact, times) in &steps {
             standings.on(&Event::Fact { node: ONE, fact });
             delivered(&mut counter, &standings, 3, *times);
         }
@@ -142,7 +142,7 @@ mod tests {
                 follower: 105
             }
         );
-        assert_eq!(counts.len(), 14, "all kinds are there");
+        assert_eq!(counts.len(), 14, "every message type has an entry");
         assert_eq!(counts["resign"], Deliveries::default());
         let cells = counter.cells();
         let prepares = |phase: &str| cells[phase].get("prepare").cloned();

@@ -1,5 +1,4 @@
-//! What the judgement of a key's history means for a run: shared by the court and by the judge of
-//! audits.
+//! The budget and the messages of the `linearizability` check, for whole runs and for audits.
 
 use synod_linearizability::checker::budget::{Budget, Exhausted};
 
@@ -9,17 +8,16 @@ use crate::verdict::Closing;
 /// The name under which linearizability is reported.
 pub const LINEARIZABILITY: &str = "linearizability";
 
-/// What a run's history may cost before its verdict is "unknown".
+/// The search budget for one history. A history that exceeds it has an unknown verdict.
 pub(super) const BUDGET: Budget = Budget {
     steps: 20_000_000,
     bytes: 192 << 20,
 };
 
-/// A key that is not linearizable, and in what way, if that is known.
+/// Returns the failure for a key that is not linearizable. `nature` names the anomaly, if known.
 pub(super) fn broken(key: &[u8], nature: Option<&str>) -> Closing {
     let key = String::from_utf8_lossy(key);
-    let mut message =
-        format!("no order of the operations on key {key} explains what its clients saw");
+    let mut message = format!("the history of key {key} is not linearizable");
     if let Some(nature) = nature {
         message += &format!(": {nature}");
     }
@@ -29,11 +27,11 @@ pub(super) fn broken(key: &[u8], nature: Option<&str>) -> Closing {
     })
 }
 
-/// A key of which nobody can say.
+/// Returns the result for a key whose search exceeded the budget.
 pub(super) fn given_up(key: &[u8], reason: Exhausted) -> Closing {
     let message = format!(
-        "the search for an order on key {} gave up: {reason}; answers with a `place`, fewer clients or \
-         more keys make it short",
+        "the linearizability search for key {} gave up: {reason}; to shorten it, return a log \
+         position (`place`) in replies, or use fewer clients or more keys",
         String::from_utf8_lossy(key)
     );
     Closing::Unknown {

@@ -1,4 +1,4 @@
-//! What is wrong with a run, and which class of failure that is.
+//! The test oracle of a run, and the classification of failures.
 
 pub mod auditor;
 pub mod court;
@@ -20,40 +20,42 @@ use crate::trace::event::Sent;
 use crate::trace::observer::Observer;
 use crate::verdict::undecided::Undecided;
 
-/// The check of a run that takes more memory than a run may.
+/// The check name for a run that exceeded its memory limit.
 pub const OUT_OF_MEMORY: &str = "out-of-memory";
 
-/// The check of a run that does not end.
+/// The check name for a run that hung.
 pub const HANG: &str = "hang";
 
-/// The check of a run that its worker died of.
+/// The check name for a run that crashed its worker process.
 pub const CRASH: &str = "crash";
 
-/// The check of a panic that is the simulator's own.
+/// The check name for a panic in the simulator itself.
 pub const HARNESS: &str = "harness";
 
-/// The check of a panic of the subject.
+/// The check name for a panic in the system under test.
 pub const PANIC: &str = "panic";
 
-/// The check of a subject that asks for what no host can do.
+/// The check name for misuse of the adapter interface, such as sending to a replica that does not
+/// exist.
 pub const PORT: &str = "port";
 
-/// The check of two unequal outcomes of one run.
+/// The check name for a run that gave a different result when it was repeated.
 pub const DETERMINISM: &str = "determinism";
 
-/// A run that failed.
+/// The reason why a run did not pass.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failure {
-    /// `Safety`, `Liveness`, `Expectation`, `Panic`, `Lost`, or else `Excused` or `Inconclusive`.
+    /// The class of the failure: `Safety`, `Liveness`, `Expectation`, `Panic`, `Lost`, `Excused` or
+    /// `Inconclusive`.
     pub class: Verdict,
     /// The check's name.
     pub check: String,
-    /// What it says, for people.
+    /// The human-readable explanation.
     pub message: String,
 }
 
 impl Failure {
-    /// A failure of this class.
+    /// Creates a failure.
     #[must_use]
     pub fn new(class: Verdict, check: &str, message: impl Into<String>) -> Self {
         Self {
@@ -63,18 +65,21 @@ impl Failure {
         }
     }
 
-    /// Nothing is known of the run, and no check is to blame.
+    /// Creates the result of an inconclusive run.
     #[must_use]
-    pub fn undecided(why: Undecided, message: impl Into<String>) -> Self {
-        Self::new(Verdict::Inconclusive, why.name(), message)
+    pub fn undecided(reason: Undecided, message: impl Into<String>) -> Self {
+        Self::new(Verdict::Inconclusive, reason.name(), message)
     }
 
-    /// What a panic of the subject means: a broken contract is a matter of safety, and so is what
-    /// cannot be asked of a host.
+    /// Classifies a panic in the system under test by the prefix of its message.
+    ///
+    /// A failed engine assertion (`contract `) is a safety violation. Misuse of the adapter
+    /// interface (`port: `) is a panic under the check [`PORT`], and any other panic falls under
+    /// [`PANIC`].
     #[must_use]
     pub fn of_panic(panic: &Caught) -> Self {
-        if let Some(asked) = panic.message.strip_prefix(MISUSE) {
-            return Self::new(Verdict::Panic, PORT, asked);
+        if let Some(misuse) = panic.message.strip_prefix(MISUSE) {
+            return Self::new(Verdict::Panic, PORT, misuse);
         }
         let (class, check) = if panic.message.starts_with("contract ") {
             (Verdict::Safety, "contract")
@@ -91,22 +96,22 @@ impl From<Violation> for Failure {
     }
 }
 
-/// The parts of a run that what happens is told apart by.
+/// A phase of a run, by which coverage is grouped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Phase {
-    /// Until the heal.
+    /// The fault phase, until the heal.
     Chaos,
-    /// Clients write, and whoever is behind catches up.
+    /// After the heal: clients write, and lagging replicas catch up.
     Recovery,
-    /// Every key is read, and what comes after.
+    /// From the final read of every key to the end of the run.
     Closing,
 }
 
 impl Phase {
-    /// All of them.
+    /// All phases, in order.
     pub const ALL: [Self; 3] = [Self::Chaos, Self::Recovery, Self::Closing];
 
-    /// Its name in results.
+    /// Returns the phase's name in result files.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -117,20 +122,23 @@ impl Phase {
     }
 }
 
-/// What a run came by, for counting over many runs. Empty where nothing is known of kinds of
-/// messages, or nothing tells of roles.
+/// The coverage of one run, for aggregation over a sweep.
+///
+/// It is empty if the system under test does not report replica roles. The message counts also need
+/// a reader that lists its message types.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Reached {
-    /// How often each kind of message reached a node in each role.
+    /// The number of deliveries of each message type, by the receiver's role.
     pub deliveries: BTreeMap<String, Deliveries>,
-    /// Which roles each kind reached in each phase.
+    /// The roles that received each message type, by phase.
     pub cells: Cells,
-    /// Coarse states, as hashes.
+    /// The hashes of the abstract cluster states that the run visited.
     pub states: Vec<u32>,
 }
 
 impl Reached {
-    /// Adds the cells and states of a branch. Its deliveries count those of its trunk too, and are left out.
+    /// Merges the cells and states of a branch of this run. The branch's delivery counts include
+    /// those of the shared prefix, so they are ignored.
     pub fn add_branch(&mut self, branch: Self) {
         for (phase, kinds) in branch.cells {
             let cells = self.cells.entry(phase).or_default();
@@ -147,62 +155,62 @@ impl Reached {
     }
 }
 
-/// An observer that judges.
+/// A test oracle: an observer that decides whether a run passes.
 pub trait Judge: Observer {
-    /// What a fork for an audit is judged by: the history so far, and nothing from inside the
-    /// subject.
+    /// The oracle for an audit fork. It uses the client history so far and no internal state of the
+    /// system under test.
     type Auditor: Judge;
 
-    /// The first violation, if there is one.
+    /// Returns the first violation. The run calls this after an observer has returned `Break`.
     fn violation(&self) -> Option<Violation>;
 
-    /// Judges a fork in which these acknowledgements have come, and whatever else is open stays
-    /// unknown.
+    /// Returns the oracle for a fork in which the replies in `sent` have arrived. All other pending
+    /// operations have an unknown outcome.
     fn auditor(&self, sent: &[Sent]) -> Self::Auditor;
 
-    /// In a copy of the run: from here on whatever clients see is judged, whoever judged before.
+    /// Enables the black-box checks from now on, regardless of the check filter. Called on a fork.
     fn judge_clients(&mut self) {}
 
-    /// The run is over, and every operation has ended. A check that ran out of its budget says so.
-    /// `ready_core`: the replicas that were healed, take part, and had the time to catch up.
+    /// Runs the end-of-run checks, after every operation has ended. `ready_core` lists the replicas
+    /// that were healed, are ready, and had time to catch up.
     fn close(&mut self, ready_core: &[Node]) -> Closing;
 
-    /// How often each check that judges compared something so far.
+    /// Returns the number of comparisons that each enabled check has made.
     fn checked(&self) -> Vec<(&'static str, u64)> {
         Vec::new()
     }
 
-    /// The run comes to this phase; it begins with chaos.
+    /// Called when the run enters a phase. A run starts in [`Phase::Chaos`].
     fn enter(&mut self, _: Phase) {}
 
-    /// What the run came by.
+    /// Returns the coverage so far.
     fn reached(&self) -> Reached {
         Reached::default()
     }
 
-    /// The bytes that it accounts for, roughly.
+    /// Returns the approximate memory usage in bytes, for the run's memory limit.
     fn accounted_bytes(&self) -> u64 {
         0
     }
 }
 
-/// A judge's last word.
+/// The result of the end-of-run checks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Closing {
-    /// Nothing is wrong.
+    /// All checks passed.
     Passed,
-    /// Something is wrong.
+    /// A check found a violation.
     Failed(Violation),
-    /// A check cannot say: its budget ran out.
+    /// A check exceeded its budget and has no answer.
     Unknown {
         /// The check's name.
         check: &'static str,
-        /// Why.
+        /// The human-readable explanation.
         message: String,
     },
 }
 
-/// Judges nothing.
+/// Passes every run.
 impl Judge for () {
     type Auditor = ();
 
@@ -217,7 +225,7 @@ impl Judge for () {
     }
 }
 
-/// Both judge; the first has the first word.
+/// Runs both oracles. A failure outranks an unknown result, and the first oracle wins a tie.
 impl<One: Judge, Two: Judge> Judge for (One, Two) {
     type Auditor = (One::Auditor, Two::Auditor);
 
@@ -240,7 +248,7 @@ impl<One: Judge, Two: Judge> Judge for (One, Two) {
         self.1.enter(phase);
     }
 
-    /// The first one's.
+    /// Returns the first oracle's coverage only.
     fn reached(&self) -> Reached {
         self.0.reached()
     }
@@ -260,7 +268,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_broken_contract_is_a_matter_of_safety() {
+    fn panics_are_classified_by_their_prefix() {
         let of = |message: &str, place: Option<&str>| {
             Failure::of_panic(&Caught {
                 message: message.to_owned(),
@@ -282,10 +290,10 @@ mod tests {
     }
 
     #[test]
-    fn of_two_last_words_a_failure_counts_most() {
+    fn failure_outranks_unknown_and_passed() {
         #[derive(Clone)]
-        struct Says(Closing);
-        impl Observer for Says {
+        struct FixedResult(Closing);
+        impl Observer for FixedResult {
             fn on(
                 &mut self,
                 _: crate::trace::event::Stamp,
@@ -294,7 +302,7 @@ mod tests {
                 std::ops::ControlFlow::Continue(())
             }
         }
-        impl Judge for Says {
+        impl Judge for FixedResult {
             type Auditor = ();
             fn violation(&self) -> Option<Violation> {
                 None
@@ -312,7 +320,9 @@ mod tests {
             check: "u",
             message: String::new(),
         };
-        let both = |one: &Closing, two: &Closing| (Says(one.clone()), Says(two.clone())).close(&[]);
+        let both = |one: &Closing, two: &Closing| {
+            (FixedResult(one.clone()), FixedResult(two.clone())).close(&[])
+        };
         assert_eq!(both(&unknown, &failed), failed);
         assert_eq!(both(&failed, &unknown), failed);
         assert_eq!(both(&Closing::Passed, &unknown), unknown);

@@ -1,5 +1,7 @@
-//! What each replica is at a moment, by its own facts and by what was done to it. What is told of it
-//! is coarse on purpose: a ballot is a rank among the others, and a lag one of three.
+//! The abstract state of each replica, derived from lifecycle and instrumentation events.
+//!
+//! The state is coarse so that different runs visit equal states. A ballot is reduced to its rank
+//! among the replicas, and the apply lag to one of three levels.
 
 use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::Node;
@@ -7,10 +9,10 @@ use synod_reports::record::Deliveries;
 
 use crate::trace::event::Event;
 
-/// Whoever has applied so many slots fewer than another lags, and lags far.
+/// The distances in slots behind the highest applied slot at which lag levels 1 and 2 begin.
 const LAGS: [u64; 2] = [8, 64];
 
-/// What a node does, by its own facts.
+/// A replica's role, according to its instrumentation events.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum Role {
     #[default]
@@ -20,7 +22,7 @@ pub(super) enum Role {
 }
 
 impl Role {
-    /// The count of this role.
+    /// Returns this role's counter in `counts`.
     pub const fn of(self, counts: &mut Deliveries) -> &mut u64 {
         match self {
             Self::Follower => &mut counts.follower,
@@ -30,7 +32,7 @@ impl Role {
     }
 }
 
-/// Whether a process is there.
+/// The status of a replica's process.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Life {
     #[default]
@@ -41,7 +43,7 @@ enum Life {
     Halted,
 }
 
-/// Whom a replica can talk to.
+/// The peers that a replica can reach in both directions.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 enum Contact {
     #[default]
@@ -53,29 +55,30 @@ enum Contact {
 #[derive(Clone, Default)]
 struct Standing {
     life: Life,
-    /// Before it was paused.
+    /// The status to restore when a pause ends.
     before: Life,
     role: Role,
     ballot: BallotPair,
-    /// The slots that it says it applied.
+    /// The number of slots that the replica reports as applied.
     applied: u64,
-    /// How many of [`LAGS`] it lags.
+    /// The lag level: how many of the thresholds in [`LAGS`] the replica has reached.
     lag: u8,
     contact: Contact,
 }
 
-/// What all replicas are.
+/// The abstract states of all replicas.
 #[derive(Clone)]
 pub(super) struct Standings {
     each: Vec<Standing>,
-    /// The most slots that any of them has applied.
+    /// The highest number of slots that any replica has applied so far.
     top: u64,
-    /// There are facts beside those of what is applied: without them nothing is known of roles.
+    /// Whether a replica has reported more than commits, applied slots and snapshots. Without such
+    /// events, roles are unknown.
     pub told: bool,
 }
 
 impl Standings {
-    /// So many that have not started.
+    /// Creates the state of `replicas` replicas that have not started.
     pub fn new(replicas: u8) -> Self {
         Self {
             each: vec![Standing::default(); usize::from(replicas)],
@@ -84,12 +87,12 @@ impl Standings {
         }
     }
 
-    /// What the node does.
+    /// Returns the role of `node`.
     pub fn role(&self, node: Node) -> Role {
         self.each[usize::from(node.0)].role
     }
 
-    /// Something happened. Whether what is told of somebody may be another now.
+    /// Applies an event, and returns whether the abstract state may have changed.
     #[inline]
     pub fn on(&mut self, event: &Event<'_>) -> bool {
         match event {
@@ -185,20 +188,20 @@ impl Standings {
         true
     }
 
-    /// Whether somebody lags otherwise than before.
+    /// Recomputes all lag levels, and returns whether any changed.
     fn weigh_lags(&mut self) -> bool {
         let applied = self.each.iter().map(|standing| standing.applied);
         self.top = self.top.max(applied.max().unwrap_or(0));
-        let mut other = false;
+        let mut changed = false;
         for standing in &mut self.each {
-            let lacks = self.top - standing.applied;
-            let lag = u8::from(lacks >= LAGS[0]) + u8::from(lacks >= LAGS[1]);
-            other |= std::mem::replace(&mut standing.lag, lag) != lag;
+            let behind = self.top - standing.applied;
+            let lag = u8::from(behind >= LAGS[0]) + u8::from(behind >= LAGS[1]);
+            changed |= std::mem::replace(&mut standing.lag, lag) != lag;
         }
-        other
+        changed
     }
 
-    /// What is told of each, in a word, and of none who it is.
+    /// Encodes each replica's abstract state in 16 bits that do not include the replica's identity.
     pub fn words(&self) -> impl Iterator<Item = u16> + '_ {
         self.each.iter().map(|standing| {
             let lower = |other: &&Standing| other.ballot < standing.ballot;

@@ -1,23 +1,22 @@
-//! Which coarse states a run came by: for each replica whether it is up, what it does, where its
-//! ballot stands among the others', whether it lags and whom it can talk to. Who is who does not
-//! matter. It is for counting, over many runs: no check looks at it.
+//! State coverage: the abstract cluster states that a run visited. No check uses them.
 //!
-//! Left out: what is in logs and messages, clients, links that are slow or lose, disks, which two
-//! replicas cannot talk, and how far a ballot is from the next.
+//! A cluster state is the unordered set of each replica's status, role, ballot rank, lag level and
+//! connectivity. It omits the contents of logs, messages and disks, the clients, slow or lossy
+//! links, which pairs of replicas are cut off, and the distances between ballots.
 
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::standings::Standings;
 
-/// So many distinct states of a run are kept, those that came first.
+/// The maximum number of distinct states per run. Later ones are ignored.
 const STATES_MAX: usize = 256;
 
-/// The states of a run, as hashes of 32 bits, in the order in which they came.
+/// The 32-bit hashes of the visited states, in order of first visit.
 #[derive(Clone, Default)]
 pub(super) struct States(Vec<u32>);
 
 impl States {
-    /// The replicas stand like this now.
+    /// Records the current cluster state.
     pub fn see(&mut self, standings: &Standings) {
         if self.0.len() == STATES_MAX {
             return;
@@ -33,13 +32,13 @@ impl States {
             pair.copy_from_slice(&word.to_le_bytes());
         }
         let hash = xxh3_64(&bytes[..2 * count]) >> 32;
-        let hash = u32::try_from(hash).expect("half of a word");
+        let hash = u32::try_from(hash).expect("the upper half of a u64 fits a u32");
         if !self.0.contains(&hash) {
             self.0.push(hash);
         }
     }
 
-    /// Those that were kept.
+    /// Returns the hashes of the recorded states.
     pub fn hashes(&self) -> &[u32] {
         &self.0
     }
@@ -52,10 +51,10 @@ mod tests {
     use synod_adapter::fact::Fact;
     use synod_adapter::ids::Node;
 
-    /// The states of three replicas, to which this happens.
-    fn after(happens: &[Event<'_>]) -> States {
+    /// Returns the states that three replicas visit during `events`.
+    fn after(events: &[Event<'_>]) -> States {
         let (mut standings, mut states) = (Standings::new(3), States::default());
-        for event in happens {
+        for event in events {
             if standings.on(event) {
                 states.see(&standings);
             }
@@ -63,11 +62,14 @@ mod tests {
         states
     }
 
-    fn last(happens: &[Event<'_>]) -> u32 {
-        *after(happens).hashes().last().expect("something happened")
+    fn last(events: &[Event<'_>]) -> u32 {
+        *after(events)
+            .hashes()
+            .last()
+            .expect("the events visit a state")
     }
 
-    fn says(node: u8, fact: &Fact) -> Event<'_> {
+    fn reports(node: u8, fact: &Fact) -> Event<'_> {
         let node = Node(node);
         Event::Fact { node, fact }
     }
@@ -81,24 +83,24 @@ mod tests {
     }
 
     #[test]
-    fn who_is_who_and_by_how_much_does_not_matter() {
+    fn state_ignores_identities_and_ballot_distances() {
         let [low, high, higher] = [(1, 0), (2, 1), (9, 2)].map(Fact::Promised);
         let [led, leads] = [Fact::Led((2, 1)), Fact::Led((9, 2))];
         assert_eq!(
-            last(&[says(0, &low), says(1, &high), says(1, &led)]),
+            last(&[reports(0, &low), reports(1, &high), reports(1, &led)]),
             last(&[
-                says(0, &high),
-                says(1, &low),
-                says(2, &higher),
-                says(2, &leads)
+                reports(0, &high),
+                reports(1, &low),
+                reports(2, &higher),
+                reports(2, &leads)
             ]),
-            "a leader with the highest ballot, and two below, of which one is lower"
+            "both have a leader with the highest ballot and two followers with distinct ballots"
         );
     }
 
     #[test]
-    fn what_a_replica_is_matters() {
-        let all = Node(0);
+    fn status_role_lag_and_connectivity_change_the_state() {
+        let node = Node(0);
         let (promised, campaigned, led, far) = (
             Fact::Promised((1, 0)),
             Fact::Campaigned((1, 0)),
@@ -107,29 +109,40 @@ mod tests {
         );
         let near = applied(10);
         let contacts = [[1, 1, 1], [0, 1, 1], [2, 2, 2]];
-        let happens = [
-            Event::Boot { node: all, boot: 1 },
-            Event::Ready(all),
-            says(0, &promised),
-            says(0, &campaigned),
-            says(0, &led),
-            says(0, &near),
-            says(0, &far),
+        let events = [
+            Event::Boot { node, boot: 1 },
+            Event::Ready(node),
+            reports(0, &promised),
+            reports(0, &campaigned),
+            reports(0, &led),
+            reports(0, &near),
+            reports(0, &far),
             Event::Contacts(&contacts[0]),
             Event::Contacts(&contacts[1]),
-            Event::Paused(all),
-            Event::Killed(all),
+            Event::Paused(node),
+            Event::Killed(node),
         ];
-        assert_eq!(after(&happens).hashes().len(), happens.len(), "each is new");
-        let back = [Event::Resumed(all), Event::Contacts(&contacts[2])];
-        let again = [&happens[..7], &happens[9..10], &back].concat();
-        assert_eq!(after(&again).hashes().len(), 8, "all is as it was");
-        let few = after(&[says(0, &applied(3)), says(0, &applied(4))]);
-        assert!(few.hashes().is_empty(), "nobody lags by a few slots");
+        assert_eq!(
+            after(&events).hashes().len(),
+            events.len(),
+            "each event gives a new state"
+        );
+        let undo = [Event::Resumed(node), Event::Contacts(&contacts[2])];
+        let again = [&events[..7], &events[9..10], &undo].concat();
+        assert_eq!(
+            after(&again).hashes().len(),
+            8,
+            "resuming returns to a known state"
+        );
+        let few = after(&[reports(0, &applied(3)), reports(0, &applied(4))]);
+        assert!(
+            few.hashes().is_empty(),
+            "a lag of a few slots does not count"
+        );
     }
 
     #[test]
-    fn so_many_are_kept() {
+    fn number_of_states_is_bounded() {
         let mut states = States((0..256).collect());
         states.see(&Standings::new(3));
         assert_eq!(states.hashes().len(), 256);

@@ -1,22 +1,22 @@
-//! What leaves a run undecided that no check is to blame for.
+//! The reasons for an inconclusive run, other than a check that exceeded its budget.
 
-/// Why a run says nothing.
+/// The reason why a run neither passed nor failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Undecided {
-    /// Its events were used up.
+    /// The run reached its event limit.
     Events,
-    /// Its observer ended it and did not say why.
+    /// An observer ended the run without reporting a violation.
     Observer,
-    /// There is no such subject.
+    /// The system under test is not registered.
     Subject,
-    /// Its time was over before its script was done.
+    /// The run reached its time limit before its script finished.
     Time,
-    /// Its plan names what never came.
+    /// The plan refers to an event that never occurred.
     Unmatched,
 }
 
 impl Undecided {
-    /// All of them.
+    /// All reasons.
     pub const ALL: [Self; 5] = [
         Self::Events,
         Self::Observer,
@@ -25,7 +25,7 @@ impl Undecided {
         Self::Unmatched,
     ];
 
-    /// Its name, where a failed run has its check's.
+    /// Returns the name that results show in place of a check's name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

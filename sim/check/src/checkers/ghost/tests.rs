@@ -1,9 +1,9 @@
-//! What breaks Multi-Paxos is found, and what does not passes.
+//! Tests that the reference model passes legal Multi-Paxos executions and rejects illegal ones.
 
 use super::*;
 
-fn vote(ghost: &mut Ghost, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
-    ghost.hear(&Signal::Durable(
+fn vote(model: &mut Ghost, node: u8, slot: u64, ballot: (u64, u8), value: u64) -> Finding {
+    model.hear(&Signal::Durable(
         Node(node),
         &Durable::Vote {
             slot,
@@ -13,106 +13,114 @@ fn vote(ghost: &mut Ghost, node: u8, slot: u64, ballot: (u64, u8), value: u64) -
     ))
 }
 
-fn fact(ghost: &mut Ghost, node: u8, fact: Fact) -> Finding {
-    ghost.hear(&Signal::Fact(Node(node), &fact))
+fn fact(model: &mut Ghost, node: u8, fact: Fact) -> Finding {
+    model.hear(&Signal::Fact(Node(node), &fact))
 }
 
-fn promise(ghost: &mut Ghost, node: u8, ballot: (u64, u8)) {
-    ghost
+fn promise(model: &mut Ghost, node: u8, ballot: (u64, u8)) {
+    model
         .hear(&Signal::Durable(Node(node), &Durable::Promise(ballot)))
         .unwrap();
 }
 
 #[test]
-fn a_majority_at_one_ballot_chooses() {
-    let mut ghost = Ghost::new(3, true);
-    vote(&mut ghost, 0, 0, (1, 0), 7).unwrap();
-    vote(&mut ghost, 0, 0, (1, 0), 7).unwrap();
-    assert_eq!(ghost.chosen(0), None, "one node twice is no majority");
-    vote(&mut ghost, 1, 0, (2, 1), 7).unwrap();
-    assert_eq!(ghost.chosen(0), None, "two ballots do not add up");
-    vote(&mut ghost, 0, 0, (2, 1), 7).unwrap();
-    assert_eq!((ghost.chosen(0), ghost.chosen_below()), (Some(7), 1));
-    vote(&mut ghost, 2, 0, (1, 0), 8).unwrap_err();
+fn majority_at_one_ballot_chooses_a_value() {
+    let mut model = Ghost::new(3, true);
+    vote(&mut model, 0, 0, (1, 0), 7).unwrap();
+    vote(&mut model, 0, 0, (1, 0), 7).unwrap();
+    assert_eq!(model.chosen(0), None, "one replica must count only once");
+    vote(&mut model, 1, 0, (2, 1), 7).unwrap();
+    assert_eq!(
+        model.chosen(0),
+        None,
+        "accepts at different ballots must not add up"
+    );
+    vote(&mut model, 0, 0, (2, 1), 7).unwrap();
+    assert_eq!((model.chosen(0), model.chosen_below()), (Some(7), 1));
+    vote(&mut model, 2, 0, (1, 0), 8).unwrap_err();
 }
 
 #[test]
-fn votes_that_break_paxos_are_found() {
-    let mut ghost = Ghost::new(3, true);
-    vote(&mut ghost, 0, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut ghost.clone(), 1, 0, (1, 0), 8).unwrap_err();
-    assert!(error.contains("two values at ballot 1.r1"), "{error}");
-    vote(&mut ghost, 1, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut ghost.clone(), 2, 0, (2, 2), 8).unwrap_err();
+fn conflicting_accepts_fail() {
+    let mut model = Ghost::new(3, true);
+    vote(&mut model, 0, 0, (1, 0), 7).unwrap();
+    let error = vote(&mut model.clone(), 1, 0, (1, 0), 8).unwrap_err();
     assert!(
-        error.contains("another value in slot 0 at 2.r3 than the one chosen at 1.r1"),
+        error.contains("1.r1, but a different value had been proposed at the same ballot"),
         "{error}"
     );
-    vote(&mut ghost.clone(), 2, 0, (2, 2), 7).unwrap();
-    vote(&mut ghost, 2, 0, (0, 2), 8).unwrap();
+    vote(&mut model, 1, 0, (1, 0), 7).unwrap();
+    let error = vote(&mut model.clone(), 2, 0, (2, 2), 8).unwrap_err();
+    assert!(
+        error.contains("2.r3, but a different value was already chosen at ballot 1.r1"),
+        "{error}"
+    );
+    vote(&mut model.clone(), 2, 0, (2, 2), 7).unwrap();
+    vote(&mut model, 2, 0, (0, 2), 8).unwrap();
 
     let mut late = Ghost::new(3, true);
     vote(&mut late, 2, 0, (2, 2), 8).unwrap();
     vote(&mut late, 0, 0, (1, 0), 7).unwrap();
     let error = vote(&mut late, 1, 0, (1, 0), 7).unwrap_err();
     assert!(
-        error.contains("another value is proposed at 2.r3"),
+        error.contains("proposed at the higher ballot 2.r3"),
         "{error}"
     );
 }
 
 #[test]
-fn a_proposal_counts_as_it_is_sent() {
-    let mut ghost = Ghost::new(3, true);
+fn proposal_counts_as_soon_as_it_is_sent() {
+    let mut model = Ghost::new(3, true);
     let mut proposes = |node, slot, ballot, value| {
         let claim = Claim::Proposal {
             ballot,
             slot,
             value,
         };
-        ghost.hear(&Signal::Claim(Node(node), &claim))
+        model.hear(&Signal::Claim(Node(node), &claim))
     };
     proposes(0, 0, (1, 0), 7).unwrap();
     proposes(0, 0, (1, 0), 7).unwrap();
     assert_eq!(
         proposes(0, 0, (1, 0), 8).unwrap_err(),
-        "slot 0 has two values at ballot 1.r1, the second one by r1"
+        "r1 proposed a value for slot 0 at ballot 1.r1, but a different value had been proposed at \
+         the same ballot"
     );
     proposes(1, 0, (2, 1), 8).unwrap();
-    vote(&mut ghost, 0, 0, (1, 0), 7).unwrap();
-    let error = vote(&mut ghost, 1, 0, (1, 0), 7).unwrap_err();
+    vote(&mut model, 0, 0, (1, 0), 7).unwrap();
+    let error = vote(&mut model, 1, 0, (1, 0), 7).unwrap_err();
     assert!(
-        error.contains("another value is proposed at 2.r2"),
+        error.contains("proposed at the higher ballot 2.r2"),
         "{error}"
     );
-    assert_eq!(ghost.chosen(0), Some(7));
+    assert_eq!(model.chosen(0), Some(7));
 }
 
 #[test]
-fn two_chosen_values_are_found_whatever_the_ballots_order() {
-    let mut ghost = Ghost::new(5, true);
+fn second_chosen_value_fails_even_at_a_lower_ballot() {
+    let mut model = Ghost::new(5, true);
     for node in 0..3 {
-        vote(&mut ghost, node, 4, (3, 0), 7).unwrap();
+        vote(&mut model, node, 4, (3, 0), 7).unwrap();
     }
     let errors: Vec<_> = (2..5)
-        .filter_map(|node| vote(&mut ghost, node, 4, (2, 1), 8).err())
+        .filter_map(|node| vote(&mut model, node, 4, (2, 1), 8).err())
         .collect();
     assert_eq!(
         errors,
-        ["two values are chosen in slot 4, at 3.r1 and at 2.r2"]
+        ["two different values were chosen for slot 4, at ballot 3.r1 and at ballot 2.r2"]
     );
 }
 
 #[test]
-fn facts_must_be_legal_steps() {
-    let mut ghost = Ghost::new(3, true);
-    let error = fact(&mut ghost.clone(), 0, Fact::Led((1, 0))).unwrap_err();
-    assert!(error.contains("promises of 0 of 3"), "{error}");
-    promise(&mut ghost, 0, (1, 0));
-    promise(&mut ghost, 1, (1, 0));
-    fact(&mut ghost, 0, Fact::Led((1, 0))).unwrap();
+fn instrumentation_events_must_be_legal_steps() {
+    let mut model = Ghost::new(3, true);
+    let error = fact(&mut model.clone(), 0, Fact::Led((1, 0))).unwrap_err();
+    assert!(error.contains("only 0 of 3 replicas"), "{error}");
+    promise(&mut model, 0, (1, 0));
+    promise(&mut model, 1, (1, 0));
+    fact(&mut model, 0, Fact::Led((1, 0))).unwrap();
     fact(
-        &mut ghost,
+        &mut model,
         0,
         Fact::Voted {
             slot: 0,
@@ -122,7 +130,7 @@ fn facts_must_be_legal_steps() {
     )
     .unwrap();
     let error = fact(
-        &mut ghost.clone(),
+        &mut model.clone(),
         1,
         Fact::Voted {
             slot: 0,
@@ -131,14 +139,14 @@ fn facts_must_be_legal_steps() {
         },
     )
     .unwrap_err();
-    assert!(error.contains("which nobody leads"), "{error}");
-    let error = fact(&mut ghost.clone(), 0, Fact::Chosen { slot: 0, value: 7 }).unwrap_err();
-    assert!(error.contains("nothing is chosen"), "{error}");
-    vote(&mut ghost, 0, 0, (1, 0), 7).unwrap();
-    vote(&mut ghost, 1, 0, (1, 0), 7).unwrap();
-    fact(&mut ghost, 0, Fact::Chosen { slot: 0, value: 7 }).unwrap();
+    assert!(error.contains("no replica had become leader"), "{error}");
+    let error = fact(&mut model.clone(), 0, Fact::Chosen { slot: 0, value: 7 }).unwrap_err();
+    assert!(error.contains("no quorum has it on disk"), "{error}");
+    vote(&mut model, 0, 0, (1, 0), 7).unwrap();
+    vote(&mut model, 1, 0, (1, 0), 7).unwrap();
+    fact(&mut model, 0, Fact::Chosen { slot: 0, value: 7 }).unwrap();
     fact(
-        &mut ghost,
+        &mut model,
         2,
         Fact::Applied {
             slot: 0,
@@ -148,7 +156,7 @@ fn facts_must_be_legal_steps() {
     )
     .unwrap();
     let error = fact(
-        &mut ghost,
+        &mut model,
         2,
         Fact::Applied {
             slot: 0,
@@ -157,10 +165,13 @@ fn facts_must_be_legal_steps() {
         },
     )
     .unwrap_err();
-    assert!(error.contains("another value in slot 0"), "{error}");
-    fact(&mut ghost, 1, Fact::Promised((3, 2))).unwrap();
+    assert!(
+        error.contains("slot 0, but a quorum has a different value"),
+        "{error}"
+    );
+    fact(&mut model, 1, Fact::Promised((3, 2))).unwrap();
     let error = fact(
-        &mut ghost,
+        &mut model,
         1,
         Fact::Voted {
             slot: 1,
@@ -169,142 +180,155 @@ fn facts_must_be_legal_steps() {
         },
     )
     .unwrap_err();
-    assert!(error.contains("below its promise 3.r3"), "{error}");
-    assert!(ghost.checked() > 5);
+    assert!(error.contains("promised the higher ballot 3.r3"), "{error}");
+    assert!(model.checked() > 5);
 }
 
 #[test]
-fn recovery_must_know_what_was_promised_and_voted() {
-    let mut ghost = Ghost::new(3, true);
-    vote(&mut ghost, 0, 0, (2, 0), 7).unwrap();
-    let back = |promised, chosen_below| Fact::Recovered {
+fn recovered_state_must_match_the_disks() {
+    let mut model = Ghost::new(3, true);
+    vote(&mut model, 0, 0, (2, 0), 7).unwrap();
+    let recovered = |promised, chosen_below| Fact::Recovered {
         promised,
         chosen_below,
         torn: false,
     };
-    fact(&mut ghost, 0, back((2, 0), 0)).unwrap();
-    fact(&mut ghost, 0, back((1, 0), 0)).unwrap_err();
-    fact(&mut ghost, 0, back((2, 0), 1)).unwrap_err();
+    fact(&mut model, 0, recovered((2, 0), 0)).unwrap();
+    fact(&mut model, 0, recovered((1, 0), 0)).unwrap_err();
+    fact(&mut model, 0, recovered((2, 0), 1)).unwrap_err();
 }
 
 #[test]
-fn who_lost_votes_is_repaired_when_nothing_rests_on_them() {
-    let mut ghost = Ghost::new(3, true);
+fn repair_passes_only_if_no_chosen_value_depends_on_lost_accepts() {
+    let mut model = Ghost::new(3, true);
     for node in [0, 2] {
-        promise(&mut ghost, node, (1, 0));
-        vote(&mut ghost, node, 4, (1, 0), 7).unwrap();
+        promise(&mut model, node, (1, 0));
+        vote(&mut model, node, 4, (1, 0), 7).unwrap();
     }
-    vote(&mut ghost, 2, 5, (1, 0), 8).unwrap();
-    let repaired = |ghost: &mut Ghost, ballot, below| {
+    vote(&mut model, 2, 5, (1, 0), 8).unwrap();
+    let repaired = |model: &mut Ghost, ballot, below| {
         let fact = Fact::Repaired { ballot, below };
-        ghost.hear(&Signal::Fact(Node(2), &fact))
+        model.hear(&Signal::Fact(Node(2), &fact))
     };
-    let error = repaired(&mut ghost.clone(), (2, 1), 4).unwrap_err();
-    assert!(error.contains("slot 4 was chosen at 1.r1"), "{error}");
-    let error = repaired(&mut ghost.clone(), (1, 0), 5).unwrap_err();
-    assert!(error.contains("may have counted on it"), "{error}");
+    let error = repaired(&mut model.clone(), (2, 1), 4).unwrap_err();
+    assert!(
+        error.contains("slot 4, which was chosen at ballot 1.r1"),
+        "{error}"
+    );
+    let error = repaired(&mut model.clone(), (1, 0), 5).unwrap_err();
+    assert!(
+        error.contains("may have relied on its lost accepts"),
+        "{error}"
+    );
 
-    let error = repaired(&mut ghost.clone(), (0, 0), 1).unwrap_err();
-    assert!(error.contains("takes slot 0 for chosen"), "{error}");
-    repaired(&mut ghost, (0, 0), 0).unwrap();
+    let error = repaired(&mut model.clone(), (0, 0), 1).unwrap_err();
+    assert!(error.contains("marked slot 0 as committed"), "{error}");
+    repaired(&mut model, (0, 0), 0).unwrap();
 
     let lost =
-        |ghost: &Ghost, slot, ballot| ghost.may_have_lost(Node(2), slot, BallotWord::of(ballot));
-    assert!(!lost(&ghost, 5, (1, 0)));
-    repaired(&mut ghost, (2, 1), 5).unwrap();
-    assert!(lost(&ghost, 5, (1, 0)));
-    assert!(!lost(&ghost, 4, (1, 0)) && !lost(&ghost, 5, (2, 1)));
+        |model: &Ghost, slot, ballot| model.may_have_lost(Node(2), slot, BallotWord::of(ballot));
+    assert!(!lost(&model, 5, (1, 0)));
+    repaired(&mut model, (2, 1), 5).unwrap();
+    assert!(lost(&model, 5, (1, 0)));
+    assert!(!lost(&model, 4, (1, 0)) && !lost(&model, 5, (2, 1)));
 }
 
 #[test]
-fn who_died_as_its_repair_ended_comes_back_whole() {
-    let mut ghost = Ghost::new(3, true);
+fn interrupted_repair_counts_only_with_a_durable_snapshot() {
+    let mut model = Ghost::new(3, true);
     for node in [0, 2] {
-        promise(&mut ghost, node, (1, 0));
-        vote(&mut ghost, node, 4, (1, 0), 7).unwrap();
+        promise(&mut model, node, (1, 0));
+        vote(&mut model, node, 4, (1, 0), 7).unwrap();
     }
-    vote(&mut ghost, 2, 5, (1, 0), 8).unwrap();
-    fact(&mut ghost, 2, Fact::Repairs { is_chosen: false }).unwrap();
-    // The replica crashes, with or without a durable snapshot of the slots below `saved`, and boots.
-    let back = |ghost: &mut Ghost, saved: Option<u64>, says_so: bool| {
+    vote(&mut model, 2, 5, (1, 0), 8).unwrap();
+    fact(&mut model, 2, Fact::Repairs { is_chosen: false }).unwrap();
+    // The replica crashes, with or without a durable snapshot of the slots below `saved`, and
+    // boots.
+    let restart = |model: &mut Ghost, saved: Option<u64>, is_still_corrupt: bool| {
         if let Some(below) = saved {
             let snapshot = Durable::Snapshot { below };
-            ghost.hear(&Signal::Durable(Node(2), &snapshot)).unwrap();
+            model.hear(&Signal::Durable(Node(2), &snapshot)).unwrap();
         }
-        ghost.hear(&Signal::Boot(Node(2))).unwrap();
-        ghost.chosen_below = 5;
-        if says_so {
-            fact(ghost, 2, Fact::Repairs { is_chosen: false }).unwrap();
+        model.hear(&Signal::Boot(Node(2))).unwrap();
+        model.chosen_below = 5;
+        if is_still_corrupt {
+            fact(model, 2, Fact::Repairs { is_chosen: false }).unwrap();
         }
-        ghost.hear(&Signal::Ready(Node(2)))
+        model.hear(&Signal::Ready(Node(2)))
     };
-    let lost = |ghost: &Ghost| ghost.may_have_lost(Node(2), 5, BallotWord::of((1, 0)));
-    let mut leaderless = ghost.clone();
-    back(&mut leaderless, Some(5), false).unwrap();
+    let lost = |model: &Ghost| model.may_have_lost(Node(2), 5, BallotWord::of((1, 0)));
+    let mut leaderless = model.clone();
+    restart(&mut leaderless, Some(5), false).unwrap();
     assert!(!lost(&leaderless), "no leader was elected since");
-    ghost.led.push(BallotWord::of((2, 1)));
-    back(&mut ghost, None, true).unwrap();
-    assert!(!lost(&ghost), "it still has a damaged log");
-    let mut on_old_log = ghost.clone();
-    back(&mut on_old_log, None, false).unwrap();
+    model.led.push(BallotWord::of((2, 1)));
+    restart(&mut model, None, true).unwrap();
+    assert!(!lost(&model), "the log is still corrupt");
+    let mut on_old_log = model.clone();
+    restart(&mut on_old_log, None, false).unwrap();
     assert!(!lost(&on_old_log), "an abandoned repair excuses nothing");
-    let error = back(&mut ghost.clone(), Some(4), false).unwrap_err();
-    assert!(error.contains("slot 4 was chosen at 1.r1"), "{error}");
-    let mut told = ghost.clone();
-    fact(&mut told, 2, Fact::Repairs { is_chosen: true }).unwrap();
-    back(&mut told, Some(4), false).unwrap();
-    assert!(lost(&told), "or a leadership above did");
-    vote(&mut told, 1, 5, (1, 0), 8).unwrap();
-    back(&mut ghost, Some(5), false).unwrap();
-    assert!(lost(&ghost));
-    let error = vote(&mut ghost, 1, 5, (1, 0), 8).unwrap_err();
-    assert!(error.contains("with the vote of r3"), "{error}");
+    let error = restart(&mut model.clone(), Some(4), false).unwrap_err();
+    assert!(
+        error.contains("slot 4, which was chosen at ballot 1.r1"),
+        "{error}"
+    );
+    let mut lost_only_chosen = model.clone();
+    fact(&mut lost_only_chosen, 2, Fact::Repairs { is_chosen: true }).unwrap();
+    restart(&mut lost_only_chosen, Some(4), false).unwrap();
+    assert!(
+        lost(&lost_only_chosen),
+        "the repair may have relied on the higher leader"
+    );
+    vote(&mut lost_only_chosen, 1, 5, (1, 0), 8).unwrap();
+    restart(&mut model, Some(5), false).unwrap();
+    assert!(lost(&model));
+    let error = vote(&mut model, 1, 5, (1, 0), 8).unwrap_err();
+    assert!(error.contains("an accept that r3 may have lost"), "{error}");
 }
 
 #[test]
-fn on_the_media_a_vote_below_a_promise_is_judged_across_boots_only() {
-    let mut ghost = Ghost::new(3, true);
-    promise(&mut ghost, 0, (5, 0));
-    vote(&mut ghost, 0, 0, (4, 1), 7).unwrap();
-    ghost.hear(&Signal::Boot(Node(0))).unwrap();
-    vote(&mut ghost, 0, 1, (4, 1), 7).unwrap();
-    ghost.hear(&Signal::Ready(Node(0))).unwrap();
-    vote(&mut ghost, 0, 0, (4, 1), 7).unwrap();
-    vote(&mut ghost, 0, 2, (5, 0), 7).unwrap();
-    let error = vote(&mut ghost, 0, 2, (4, 1), 7).unwrap_err();
-    assert!(error.contains("before it booted"), "{error}");
+fn durable_accept_below_a_promise_fails_only_after_a_restart() {
+    let mut model = Ghost::new(3, true);
+    promise(&mut model, 0, (5, 0));
+    vote(&mut model, 0, 0, (4, 1), 7).unwrap();
+    model.hear(&Signal::Boot(Node(0))).unwrap();
+    vote(&mut model, 0, 1, (4, 1), 7).unwrap();
+    model.hear(&Signal::Ready(Node(0))).unwrap();
+    vote(&mut model, 0, 0, (4, 1), 7).unwrap();
+    vote(&mut model, 0, 2, (5, 0), 7).unwrap();
+    let error = vote(&mut model, 0, 2, (4, 1), 7).unwrap_err();
+    assert!(error.contains("before it restarted"), "{error}");
 }
 
 #[test]
-fn what_survives_a_power_loss_may_be_of_any_boot_since_the_last_one() {
-    let mut ghost = Ghost::new(3, true);
-    let boots = |ghost: &mut Ghost, promised| {
-        promise(ghost, 0, promised);
-        ghost.hear(&Signal::Boot(Node(0))).unwrap();
-        ghost.hear(&Signal::Ready(Node(0))).unwrap();
+fn accept_that_survives_a_power_loss_may_stem_from_any_boot_since_power_on() {
+    let mut model = Ghost::new(3, true);
+    let boots = |model: &mut Ghost, promised| {
+        promise(model, 0, promised);
+        model.hear(&Signal::Boot(Node(0))).unwrap();
+        model.hear(&Signal::Ready(Node(0))).unwrap();
     };
-    boots(&mut ghost, (3, 0));
-    boots(&mut ghost, (5, 0));
-    ghost.hear(&Signal::PowerLost(Node(0))).unwrap();
-    vote(&mut ghost, 0, 0, (3, 0), 7).unwrap();
-    let error = vote(&mut ghost, 0, 1, (2, 1), 7).unwrap_err();
-    assert!(error.contains("below 3.r1"), "{error}");
-    boots(&mut ghost, (5, 0));
-    ghost.hear(&Signal::PowerLost(Node(0))).unwrap();
-    let error = vote(&mut ghost, 0, 2, (3, 0), 7).unwrap_err();
-    assert!(error.contains("below 5.r1"), "{error}");
+    boots(&mut model, (3, 0));
+    boots(&mut model, (5, 0));
+    model.hear(&Signal::PowerLost(Node(0))).unwrap();
+    vote(&mut model, 0, 0, (3, 0), 7).unwrap();
+    let error = vote(&mut model, 0, 1, (2, 1), 7).unwrap_err();
+    assert!(error.contains("the higher ballot 3.r1"), "{error}");
+    boots(&mut model, (5, 0));
+    model.hear(&Signal::PowerLost(Node(0))).unwrap();
+    let error = vote(&mut model, 0, 2, (3, 0), 7).unwrap_err();
+    assert!(error.contains("the higher ballot 5.r1"), "{error}");
 }
 
 #[test]
-fn what_everybody_says_that_it_applied_is_not_forgotten() {
-    let mut ghost = Ghost::new(3, true);
+fn slots_applied_by_all_replicas_are_still_checked() {
+    let mut model = Ghost::new(3, true);
     for slot in 0..130 {
         for node in 0..3 {
-            vote(&mut ghost, node, slot, (1, 0), slot).unwrap();
+            vote(&mut model, node, slot, (1, 0), slot).unwrap();
         }
         for node in 0..3 {
             fact(
-                &mut ghost,
+                &mut model,
                 node,
                 Fact::Applied {
                     slot,
@@ -318,31 +342,32 @@ fn what_everybody_says_that_it_applied_is_not_forgotten() {
     for slot in [0, 129] {
         let voted = |ballot| {
             let ballot = BallotWord::of(ballot);
-            ghost.tallies().voted(Node(0), slot, ballot)
+            model.tallies().voted(Node(0), slot, ballot)
         };
         assert_eq!((voted((1, 0)), voted((2, 0))), (true, false));
     }
-    vote(&mut ghost, 0, 3, (2, 1), 3).unwrap();
-    vote(&mut ghost, 0, 3, (2, 1), 4).unwrap_err();
-    vote(&mut ghost, 9, 3, (2, 1), 3).unwrap_err();
-    vote(&mut ghost, 0, 1 << 60, (2, 1), 3).unwrap_err();
+    vote(&mut model, 0, 3, (2, 1), 3).unwrap();
+    vote(&mut model, 0, 3, (2, 1), 4).unwrap_err();
+    vote(&mut model, 9, 3, (2, 1), 3).unwrap_err();
+    vote(&mut model, 0, 1 << 60, (2, 1), 3).unwrap_err();
 }
 
 #[test]
-fn a_fact_is_judged_and_proves_nothing() {
-    let mut ghost = Ghost::new(3, false);
+fn instrumentation_event_is_checked_but_not_trusted() {
+    let mut model = Ghost::new(3, false);
     let ballot = (1, 0);
-    fact(&mut ghost, 0, Fact::Led(ballot)).unwrap();
+    fact(&mut model, 0, Fact::Led(ballot)).unwrap();
     let voted = |value| Fact::Voted {
         slot: 0,
         ballot,
         value,
     };
-    fact(&mut ghost, 1, voted(7)).unwrap();
-    assert_eq!(ghost.tallies().proposed(0, BallotWord::of(ballot)), None);
-    vote(&mut ghost, 0, 0, ballot, 8).unwrap();
+    fact(&mut model, 1, voted(7)).unwrap();
+    assert_eq!(model.tallies().proposed(0, BallotWord::of(ballot)), None);
+    vote(&mut model, 0, 0, ballot, 8).unwrap();
     assert_eq!(
-        fact(&mut ghost, 1, voted(7)).unwrap_err(),
-        "slot 0 has two values at ballot 1.r1, the second one by r2"
+        fact(&mut model, 1, voted(7)).unwrap_err(),
+        "r2 accepted a value for slot 0 at ballot 1.r1, but a different value had been proposed at \
+         the same ballot"
     );
 }

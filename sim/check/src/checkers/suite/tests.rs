@@ -1,4 +1,4 @@
-//! The suite from end to end: bytes in, findings out.
+//! End-to-end tests of the suite, from encoded messages and sectors to violations.
 
 use std::sync::Arc;
 
@@ -25,30 +25,30 @@ fn on(suite: &mut Suite, event: &Event<'_>) -> ControlFlow<()> {
     suite.on(Stamp::default(), event)
 }
 
-/// A message of this kind, about ballot 1.r1.
+/// Encodes a message of type `kind` for ballot 1.r1.
 fn message(kind: u8, body: &[&[u8]]) -> Vec<u8> {
     let mut bytes = [0; 24];
     (bytes[4], bytes[5], bytes[23]) = (1, 1, kind);
     [&bytes[..], &1u64.to_le_bytes(), &[0], &body.concat()].concat()
 }
 
-/// An accepted message of ballot 1.r1 for slot 0.
+/// Encodes an `accepted` message for slot 0 at ballot 1.r1.
 fn accepted() -> Vec<u8> {
     message(6, &[&1u32.to_le_bytes(), &0u64.to_le_bytes()])
 }
 
-/// A promise of ballot 1.r1 from slot 0 on, of a replica that never voted.
+/// Encodes a promise of ballot 1.r1 that covers all slots and reports no accepts.
 fn promise() -> Vec<u8> {
     message(4, &[&[0; 8 + 1 + 8 + 8 + 4]])
 }
 
-/// An accept of ballot 1.r1 for slot 0.
+/// Encodes an `accept` message for slot 0 at ballot 1.r1.
 fn accept(value: &[u8]) -> Vec<u8> {
     let length = u32::try_from(value.len()).unwrap().to_le_bytes();
     message(5, &[&[0; 8 + 8], &length, value])
 }
 
-/// A done reply for slot 0.
+/// Encodes a successful reply to an operation in slot 0.
 fn done() -> Vec<u8> {
     let mut bytes = vec![0; 24 + 17 + 14];
     (bytes[4], bytes[5], bytes[23], bytes[24]) = (1, 3, 2, 2);
@@ -68,7 +68,7 @@ fn sync(suite: &mut Suite, node: u8, file: &str, sectors: &[(u32, Vec<u8>)]) -> 
 
 const FILES: [&str; 3] = ["log-00000001", "promise-a-00000001", "promise-b-00000001"];
 
-/// A suite in which each node has durably promised 1.r1, and r1 leads it.
+/// Returns a suite in which every replica has durably promised 1.r1, and r1 is the leader.
 fn led(only: Option<&str>) -> Suite {
     let mut suite = suite(Checks::All, only);
     let names: Vec<FileName> = FILES.iter().map(|name| by_hand::name(name)).collect();
@@ -123,12 +123,15 @@ fn send(suite: &mut Suite, node: u8, to: Endpoint, bytes: &[u8]) -> ControlFlow<
 }
 
 #[test]
-fn a_slot_is_chosen_read_off_the_media_and_acknowledged() {
+fn correct_commit_of_one_slot_passes() {
     let mut suite = led(None);
     let peer = |node| Endpoint::Node(Node(node));
     assert!(send(&mut suite, 1, peer(0), &promise()).is_continue());
     let proposes = |suite: &Suite| send(&mut suite.clone(), 0, peer(1), &accept(b"value"));
-    assert!(proposes(&suite).is_break(), "the promise is under way");
+    assert!(
+        proposes(&suite).is_break(),
+        "the promise has not arrived yet"
+    );
     let arrives = Event::Delivered {
         from: peer(1),
         to: peer(0),
@@ -178,19 +181,19 @@ fn a_slot_is_chosen_read_off_the_media_and_acknowledged() {
         assert_eq!(
             count > 0,
             !silent.contains(&name),
-            "{name} judged {count} times"
+            "{name} made {count} comparisons"
         );
     }
 }
 
 #[test]
-fn what_leaves_too_early_ends_the_run() {
+fn message_sent_before_fsync_ends_the_run() {
     let mut suite = led(None);
     assert!(send(&mut suite, 1, Endpoint::Node(Node(0)), &accepted()).is_break());
     assert_eq!(suite.violation().unwrap().check, "before-durable");
     assert!(
         on(&mut suite, &Event::Ready(Node(0))).is_break(),
-        "the first violation stays"
+        "the suite keeps the first violation"
     );
     let mut suite = led(None);
     assert!(send(&mut suite, 1, Endpoint::Client(Client(0)), &done()).is_break());
@@ -198,7 +201,7 @@ fn what_leaves_too_early_ends_the_run() {
 }
 
 #[test]
-fn one_checker_can_be_alone() {
+fn filter_enables_a_single_check() {
     let illegal = Fact::Chosen { slot: 0, value: 7 };
     let chosen = |suite: &mut Suite, fact: &Fact| {
         on(
@@ -216,7 +219,7 @@ fn one_checker_can_be_alone() {
     let mut durability = led(Some("durability"));
     assert!(
         chosen(&mut durability, &illegal).is_continue(),
-        "the ghost listens, and does not judge"
+        "the reference model is updated but must not report"
     );
     assert!(send(&mut durability, 0, Endpoint::Client(Client(0)), &done()).is_break());
     assert!(chosen(&mut led(Some("ghost")), &illegal).is_break());
@@ -225,7 +228,7 @@ fn one_checker_can_be_alone() {
 }
 
 #[test]
-fn clients_alone_are_judged_by_what_they_see() {
+fn black_box_mode_ignores_instrumentation_events() {
     let mut suite = suite(Checks::Client, None);
     assert!(suite.judges("exactly-once") && !suite.judges("agreement") && suite.media.is_empty());
     assert!(
@@ -284,7 +287,7 @@ fn clients_alone_are_judged_by_what_they_see() {
 }
 
 #[test]
-fn an_auditor_knows_what_clients_saw_and_nothing_else() {
+fn auditor_checks_only_client_operations() {
     let mut suite = led(None);
     let key: Arc<[u8]> = Arc::from(&b"k"[..]);
     let call = |action| Call {
@@ -363,7 +366,7 @@ fn an_auditor_knows_what_clients_saw_and_nothing_else() {
 }
 
 #[test]
-fn a_fork_judges_on_its_own() {
+fn cloned_suite_is_independent() {
     let mut suite = led(None);
     let mut fork = suite.clone();
     assert!(send(&mut fork, 1, Endpoint::Node(Node(0)), &accepted()).is_break());
