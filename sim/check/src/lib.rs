@@ -1,4 +1,51 @@
-//! Trace events, the checkers that observe them, and the verdict of a run.
+//! Checks a simulated run and records it for people to read.
+//!
+//! The simulator reports each step of a run as an [`Event`](trace::event::Event) to an
+//! [`Observer`](trace::observer::Observer). An observer can end a run but never influences it. This
+//! crate defines the events and the standard observers:
+//!
+//! | module | contents |
+//! |---|---|
+//! | [`trace`] | the events, and recorders for the event log, client history and HTML report |
+//! | [`checkers`] | one checker per property, a Multi-Paxos reference model, and their suite |
+//! | [`verdict`] | the suite combined with the linearizability check, and the classes of failures |
+//! | [`panics`] | catching a panic with its source location |
+//!
+//! Checkers do not trust the engine. They read its messages and disks through the adapter's own
+//! decoders, and treat its instrumentation events as claims to verify. Every observer is `Clone`,
+//! so a run can be forked at any event.
+//!
+//! # Example
+//!
+//! Two replicas commit different values in slot 4, and the `agreement` check ends the run:
+//!
+//! ```
+//! use synod_adapter::fact::Fact;
+//! use synod_adapter::ids::Node;
+//! use synod_check::checkers::suite::{Checks, Suite, SuiteConfig};
+//! use synod_check::trace::event::{Event, Stamp};
+//! use synod_check::trace::observer::Observer;
+//!
+//! let mut suite = Suite::new(SuiteConfig {
+//!     replicas: 3,
+//!     reader: None,
+//!     checks: Checks::All,
+//!     jury: Default::default(),
+//! });
+//! let mut commit = |replica, value| {
+//!     let fact = &Fact::Chosen { slot: 4, value };
+//!     suite.on(Stamp::default(), &Event::Fact { node: Node(replica), fact })
+//! };
+//! assert!(commit(0, 7).is_continue());
+//! assert!(commit(1, 8).is_break());
+//!
+//! let violation = suite.violation().expect("the values differ");
+//! assert_eq!(violation.check, "agreement");
+//! assert_eq!(
+//!     violation.message,
+//!     "r2 committed a different value in slot 4 than r1 did earlier"
+//! );
+//! ```
 
 pub mod checkers;
 pub mod panics;
@@ -7,6 +54,7 @@ pub mod released;
 pub mod trace;
 pub mod verdict;
 
-/// The path of this file as panic locations spell it. The simulator uses it to recognise its own panics.
+/// The path of this file as panic locations spell it. The simulator uses it to recognise its own
+/// panics.
 #[doc(hidden)]
 pub const ROOT_FILE: &str = file!();

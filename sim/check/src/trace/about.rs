@@ -1,5 +1,4 @@
-//! What a line of the tale is about, so that whoever reads it can ask for a slot, a key, a node or a
-//! kind of message.
+//! The tags by which event log lines are filtered: `--slot`, `--key`, `--node` and `--kind`.
 
 use serde::{Deserialize, Serialize};
 use synod_adapter::fact::{BallotPair, Fact};
@@ -9,19 +8,19 @@ use synod_linearizability::history::operation::Text;
 
 use crate::trace::event::{Event, Outcome};
 
-/// The kind of what a replica notes, or logs.
+/// The kind of a line that holds a replica's own log output.
 pub const NOTE: &str = "note";
 
-/// What a line is about.
+/// The filter tags of one event log line.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct About {
-    /// Replicas and clients, by their names.
+    /// The names of the replicas and clients involved. A message has its sender, then its receiver.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
-    /// The first and the last slot.
+    /// The first and the last slot involved, inclusive.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slots: Option<(u64, u64)>,
-    /// The ballot of a message, or of a replica's deed.
+    /// The ballot of a message or an instrumentation event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ballot: Option<BallotPair>,
     /// The hash of the value that a message proposes.
@@ -30,13 +29,14 @@ pub struct About {
     /// The key of an operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// The kind of a message, of a fault, or of what a replica says that it did.
+    /// The value for `--kind`: the type of a message, the stage or cause of a fault, or the action
+    /// of a replica or client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
 }
 
 impl About {
-    /// What an event is about. `key_of` knows the keys of operations under way, by process.
+    /// Returns the tags of `event`. `key_of` maps a process to the key of its latest operation.
     pub fn of(
         event: &Event<'_>,
         reader: Option<&'static dyn Reader>,
@@ -140,16 +140,16 @@ impl About {
 
     fn of_message(ends: [&Endpoint; 2], bytes: &[u8], reader: Option<&'static dyn Reader>) -> Self {
         let described = reader.and_then(|reader| reader.describe(bytes));
-        let slots = described.as_ref().and_then(|one| match &one.claim {
+        let slots = described.as_ref().and_then(|message| match &message.claim {
             Claim::Votes(_, slots) => Some((*slots.iter().min()?, *slots.iter().max()?)),
-            // What it does not report it says to be empty.
+            // A promise also covers the slots for which it reports no accept.
             Claim::Promise(promise) => {
                 let last = promise.next.map_or(u64::MAX, |next| next.saturating_sub(1));
                 Some((promise.from, last))
             }
-            _ => one.slot.map(|slot| (slot, slot)),
+            _ => message.slot.map(|slot| (slot, slot)),
         });
-        let value = described.as_ref().and_then(|one| match one.claim {
+        let value = described.as_ref().and_then(|message| match message.claim {
             Claim::Proposal { value, .. } => Some(value),
             _ => None,
         });
@@ -157,9 +157,9 @@ impl About {
             value,
             nodes: ends.map(ToString::to_string).to_vec(),
             slots,
-            ballot: described.as_ref().and_then(|one| one.ballot),
+            ballot: described.as_ref().and_then(|message| message.ballot),
             key: None,
-            kind: described.map(|one| one.kind.to_owned()),
+            kind: described.map(|message| message.kind.to_owned()),
         }
     }
 }
@@ -189,7 +189,7 @@ fn slot_of(fact: &Fact) -> Option<u64> {
     }
 }
 
-/// What a replica says that it did, in a word.
+/// Returns the `--kind` value of an instrumentation event.
 const fn kind_of(fact: &Fact) -> &'static str {
     match fact {
         Fact::Recovered { .. } => "recovers",

@@ -1,4 +1,4 @@
-//! What happens in a run, as checkers and recorders see it.
+//! The events that the simulator reports to checkers and recorders.
 
 use std::fmt::Arguments;
 
@@ -8,30 +8,30 @@ use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::{Call, Return};
 use synod_port::files::{DiskError, FileName};
 
-/// When an event happened: true time, and its number, which orders everything in the run.
+/// The time and sequence number of an event.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Stamp {
-    /// Virtual time.
+    /// The global virtual time, which no replica's clock skew affects.
     pub time: Instant,
-    /// The event's number in the run, from 0.
+    /// The event's number in the run, from 0. Numbers order events that have the same time.
     pub number: u64,
 }
 
-/// An acknowledgement that a replica has sent, and that has not come.
+/// A reply that a replica has sent but that its client has not yet received.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sent {
-    /// When this was asked; not before it was sent.
+    /// The moment at which in-flight replies were collected, which is not before this one was sent.
     pub stamp: Stamp,
-    /// Whose operation ends with it.
+    /// The process whose operation the reply completes.
     pub process: u32,
-    /// The client's number.
+    /// The client that runs the process.
     pub client: Client,
-    /// What it says.
+    /// The outcome in the reply.
     pub outcome: Outcome,
 }
 
 impl Sent {
-    /// The event that it is when it comes.
+    /// Returns the event that the reply's arrival would cause.
     #[must_use]
     pub const fn as_event(&self) -> Event<'_> {
         Event::Returned {
@@ -42,235 +42,241 @@ impl Sent {
     }
 }
 
-/// One event.
+/// One event of a run.
 #[derive(Clone, Debug)]
 pub enum Event<'a> {
-    /// A process started.
+    /// A replica's process started.
     Boot {
-        /// Which.
+        /// The replica.
         node: Node,
-        /// How many times this node has started, from 1.
+        /// The number of times that the replica has started, including this one.
         boot: u64,
     },
-    /// A process finished its recovery.
+    /// A replica finished recovery.
     Ready(Node),
-    /// A process was killed; its completed writes stay visible.
+    /// A replica's process was killed. Its completed writes stay visible.
     Killed(Node),
-    /// A node lost power; unsynced sectors and names survive as any subset.
+    /// A replica lost power. Any subset of its unsynced sectors and directory entries survives.
     PowerLost(Node),
-    /// A process stopped by its own will.
+    /// A replica stopped itself.
     Halted {
-        /// Which.
+        /// The replica.
         node: Node,
-        /// Why.
+        /// The reason that the replica gave.
         reason: &'a str,
-        /// Because its disk cannot be trusted.
+        /// Whether the replica stopped because it found its storage corrupt.
         damaged: bool,
     },
-    /// A process says something for whoever reads the story.
+    /// A replica wrote a line to the event log.
     Noted {
-        /// Which.
+        /// The replica.
         node: Node,
-        /// What.
+        /// The text of the line.
         text: &'a str,
     },
-    /// A process is not scheduled any more.
+    /// A replica's process was paused.
     Paused(Node),
-    /// A process is scheduled again.
+    /// A paused replica was resumed.
     Resumed(Node),
-    /// A process hears that a session with a peer has begun or ended.
+    /// A replica was notified that a link session (a connection) with a peer began or ended.
     Session {
-        /// Whose.
+        /// The notified replica.
         node: Node,
-        /// With whom.
+        /// The replica at the other end.
         peer: Node,
-        /// Its number.
+        /// The number of the session.
         session: u64,
-        /// It has begun.
+        /// `true` if the session began, `false` if it ended.
         begins: bool,
     },
-    /// Links between replicas were cut or mended: with how many others each one can talk, both
-    /// ways.
+    /// Links between replicas were cut or restored. For each replica, the slice holds the number of
+    /// peers that it can reach in both directions.
     Contacts(&'a [u8]),
-    /// Bytes left an endpoint.
+    /// A message was sent.
     Sent {
-        /// From.
+        /// The sender.
         from: Endpoint,
-        /// To.
+        /// The receiver.
         to: Endpoint,
-        /// What.
+        /// The encoded message.
         bytes: &'a [u8],
     },
-    /// Bytes arrived.
+    /// A message was delivered.
     Delivered {
-        /// From.
+        /// The sender.
         from: Endpoint,
-        /// To.
+        /// The receiver.
         to: Endpoint,
-        /// What, perhaps damaged.
+        /// The encoded message, which may have been corrupted in transit.
         bytes: &'a [u8],
     },
-    /// These sectors are on the media now: a sync succeeded, or failed and wrote them, or they
+    /// Sectors became durable: an fsync succeeded, a failed fsync wrote them anyway, or they
     /// survived a power loss unsynced.
     Synced {
-        /// Where.
+        /// The replica.
         node: Node,
         /// The file.
         file: FileName,
-        /// Sector index and content.
+        /// The index and content of each sector.
         sectors: &'a [(u32, &'a [u8])],
     },
-    /// A sync of the directory succeeded, or the power came back, or the replica's disk was
-    /// formatted: it durably holds exactly these names now.
+    /// The durable directory contents were established: a directory fsync succeeded, power
+    /// returned, or the disk was formatted.
     NamesSynced {
-        /// Where.
+        /// The replica.
         node: Node,
-        /// All durable names, in order.
+        /// All durable file names, sorted.
         names: &'a [FileName],
     },
     /// A disk operation failed.
     DiskFailed {
-        /// Where.
+        /// The replica.
         node: Node,
-        /// What was asked, in a word.
+        /// The name of the operation, such as `write`.
         what: &'static str,
-        /// How.
+        /// The error that the replica receives.
         error: DiskError,
     },
-    /// The replica says that it did something.
+    /// A replica reported an instrumentation event.
     Fact {
-        /// Who.
+        /// The replica.
         node: Node,
-        /// What.
+        /// The instrumentation event.
         fact: &'a Fact,
     },
-    /// A client started an operation (its first attempt).
+    /// A client invoked an operation. Retries do not repeat this event.
     Invoked {
-        /// The history's process: one open operation at a time.
+        /// The process in the history. A process has at most one pending operation.
         process: u32,
-        /// The client behind it.
+        /// The client that runs the process.
         client: Client,
-        /// Its session, 0 where there are none, and its number there.
+        /// The session (0 if the engine has no sessions) and the sequence number in it.
         request: (u64, u64),
-        /// What.
+        /// The operation.
         call: &'a Call,
     },
-    /// A client knows how an operation ended.
+    /// An operation completed, or its client stopped waiting for it.
     Returned {
-        /// The process.
+        /// The process in the history.
         process: u32,
-        /// The client behind it.
+        /// The client that runs the process.
         client: Client,
-        /// How.
+        /// The outcome.
         outcome: &'a Outcome,
     },
-    /// A client hears what became of a request: for the first time, late, or again.
+    /// A client received a final reply to a request. Late and duplicate replies are included.
     Answered {
         /// The client.
         client: Client,
-        /// The session of the request, 0 where there are none.
+        /// The request's session, or 0 if the engine has no sessions.
         session: u64,
-        /// Its number in the session.
+        /// The request's sequence number in the session.
         sequence: u64,
-        /// What it hears: that it took effect, or that it definitely did not.
+        /// Success or definite failure, never [`Outcome::Unknown`].
         outcome: &'a Outcome,
     },
-    /// A client hears that its session is gone, and so few were opened that nothing can have pushed it out.
+    /// A client was told that its session expired, although too few sessions were opened to evict
+    /// it.
     SessionGone {
         /// The client.
         client: Client,
         /// The session.
         session: u64,
     },
-    /// A client hears after all how an operation ended that it had given up as unknown.
+    /// A client received a late reply to an operation that had an unknown outcome.
     Learned {
-        /// The process.
+        /// The process in the history.
         process: u32,
-        /// The client behind it.
+        /// The client that ran the process.
         client: Client,
-        /// How.
+        /// The outcome in the reply.
         outcome: &'a Outcome,
     },
-    /// A client hears of a read another value than it heard first. It waits for neither, and yet each was
-    /// there at some time between the read's beginning and its answer, as if it had been read twice.
+    /// A client received a second reply to a read, with a different value. Each value must have
+    /// been current at some time between the invocation and its reply, so the history gets a second
+    /// read.
     Reread {
-        /// A process of its own in the history.
+        /// A new process in the history, for the second read.
         process: u32,
         /// The client.
         client: Client,
         /// The read.
         call: &'a Call,
-        /// When it began.
+        /// The invocation of the original read.
         since: Stamp,
-        /// The other value.
+        /// The outcome in the second reply.
         outcome: &'a Outcome,
     },
-    /// The core has been healed for long, and nobody has failed since: said again and again, with
-    /// at least two election timeouts in between.
+    /// An observation period for leader stability begins. The core (the healed replicas) has been
+    /// free of faults for a long time. The event repeats at intervals of at least two election
+    /// timeouts.
     Lull,
-    /// A message did not simply arrive.
+    /// A fault affected a message.
     Befell {
-        /// What became of it.
+        /// The effect on the message.
         fate: Fate,
-        /// Why: a kind, as in the fault counters.
+        /// The cause, as named in the fault counters.
         why: &'static str,
-        /// From.
+        /// The sender.
         from: Endpoint,
-        /// To.
+        /// The receiver.
         to: Endpoint,
-        /// The message.
+        /// The encoded message.
         bytes: &'a [u8],
     },
-    /// A fault of the plan.
+    /// A fault of the plan changed its stage.
     Fault {
-        /// That it `begins`, `ends`, or `happens` at once; of one at a moment, that it `waits`, or `never came`.
+        /// The stage: `begins` or `ends` for a lasting fault, and `happens` for an instantaneous
+        /// one. A fault with a trigger `waits` when it is armed, and `never came` if the trigger
+        /// did not fire.
         kind: &'static str,
-        /// What it is and where, for people.
+        /// A description that starts with the fault's name.
         detail: Arguments<'a>,
     },
     /// A fault took effect on a replica.
     Effect {
-        /// On which.
+        /// The replica.
         node: Node,
-        /// Its kind, as in the fault counters, or `sent-in-no-session`.
+        /// The effect's name in the fault counters, or `sent-in-no-session`.
         kind: &'static str,
-        /// What its disk has lost, or holds wrong from now on, for people.
+        /// A description of the data that the replica's disk lost or now holds corrupted, if any.
         harm: Option<Arguments<'a>>,
     },
 }
 
-/// What becomes of a message that does not simply arrive.
+/// The effect of a fault on a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
-    /// It never arrives, or this copy of it does not.
+    /// The message, or this copy of it, is dropped.
     Lost,
-    /// It is kept until something ends.
+    /// The message is held back until a fault ends.
     Waits,
-    /// It takes longer.
+    /// The message is delayed.
     Late,
-    /// It comes once more.
+    /// The message is delivered a second time.
     Again,
-    /// It arrives with other bytes.
+    /// The message arrives corrupted.
     Damaged,
-    /// It arrives behind one that was sent later.
+    /// The message arrives after one that was sent later.
     Overtaken,
-    /// It goes as an override of the scenario says.
+    /// An override in the scenario decides the message's delivery.
     Told,
 }
 
-/// How an operation ended for its client.
+/// The outcome of an operation as its client sees it: Jepsen's `ok`, `fail` and `info`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// It took effect.
+    /// The operation took effect.
     Ok {
         /// The result.
         result: Return,
-        /// The slot and index that ordered it; for a read, the last slot that it saw and
-        /// `u16::MAX`.
+        /// The log position as (slot, index in the batch), if the reply names one. A read has the
+        /// last slot that it saw and the index `u16::MAX`.
         place: Option<(u64, u16)>,
     },
-    /// It certainly did not take effect and never will.
+    /// The operation did not take effect and never will.
     Fail,
-    /// Nobody knows, for ever.
+    /// The client timed out or stopped waiting. The operation may take effect at any later time, or
+    /// never.
     Unknown,
 }

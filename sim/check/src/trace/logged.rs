@@ -1,6 +1,7 @@
-//! What an engine logs (`tracing`) while it is stepped, for the story of the run. What it logs with the crate
-//! `log` comes here too where `tracing-subscriber` has its feature `tracing-log`, which is off here: an
-//! adapter turns it on.
+//! Captures an engine's `tracing` output during a step, for the event log.
+//!
+//! To capture output of the `log` crate as well, an adapter must enable the `tracing-log` feature
+//! of `tracing-subscriber`.
 
 use std::cell::RefCell;
 use std::fmt::{Debug, Write};
@@ -10,31 +11,33 @@ use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-/// The `tracing` target of the harness's own diagnostics, in every crate. `SYNOD_LOG` filters name it.
+/// The `tracing` target of the harness's own diagnostics, in every crate. `SYNOD_LOG` filters name
+/// it.
 pub const LOG_TARGET: &str = "synod_sim";
 
 thread_local! {
-    /// What was logged on this thread since it was asked for; none: nobody will ask.
+    /// The lines logged on this thread since the last `take`, or `None` while capture is off.
     static LINES: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
 }
 
-/// From now on what is logged on this thread is kept, or is not.
-pub fn keep(whether: bool) {
-    LINES.set(whether.then(Vec::new));
+/// Turns capture on or off for this thread, and discards any captured lines.
+pub fn keep(enabled: bool) {
+    LINES.set(enabled.then(Vec::new));
 }
 
-/// What was logged since the last time.
+/// Removes and returns the lines captured on this thread.
 #[inline]
 #[must_use]
 pub fn take() -> Vec<String> {
     LINES.with_borrow_mut(|lines| lines.as_mut().map(std::mem::take).unwrap_or_default())
 }
 
-/// Keeps it.
+/// The `tracing` layer that captures an engine's output.
 pub struct Logged;
 
 impl Logged {
-    /// All that is not the simulator's own, from `info` on.
+    /// Returns whether to capture an event: its level is `info` or more severe, and it does not
+    /// come from the harness.
     #[must_use]
     pub fn wants(metadata: &Metadata<'_>) -> bool {
         *metadata.level() <= Level::INFO && metadata.target() != LOG_TARGET
@@ -64,7 +67,7 @@ impl Visit for Text {
         // Writing to a string does not fail.
         let _ = match field.name() {
             "message" => write!(self.message, "{value:?}"),
-            // Where in its sources a line of the crate `log` is from.
+            // The `log` bridge adds fields with the source location.
             name if name.starts_with("log.") => Ok(()),
             name => write!(self.fields, " {name}={value:?}"),
         };
@@ -79,21 +82,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_an_engine_logs_is_kept_while_it_is_wanted() {
+    fn engine_output_is_captured_only_while_enabled() {
         let subscriber =
             tracing_subscriber::registry().with(Logged.with_filter(filter_fn(Logged::wants)));
         tracing::subscriber::with_default(subscriber, || {
             let log = || {
                 tracing::info!(target: "engine", term = 3, "{} leads", "r1");
-                tracing::info!(target: "log", { log.target = "engine", log.line = 7 }, "as `log` has it");
+                tracing::info!(target: "log", { log.target = "engine", log.line = 7 }, "bridged");
                 tracing::debug!(target: "engine", "details");
-                tracing::warn!(target: LOG_TARGET, "for whoever types");
+                tracing::warn!(target: LOG_TARGET, "a harness diagnostic");
             };
             log();
             assert_eq!(take(), Vec::<String>::new());
             keep(true);
             log();
-            assert_eq!(take(), ["r1 leads term=3", "as `log` has it"]);
+            assert_eq!(take(), ["r1 leads term=3", "bridged"]);
             assert_eq!(take(), Vec::<String>::new());
             keep(false);
             log();

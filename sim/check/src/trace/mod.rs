@@ -1,7 +1,14 @@
-//! What happened in a run.
+//! The events of a run, and the observers that record them.
+//!
+//! | observer | output |
+//! |---|---|
+//! | [`Teller`](tale::Teller) | the human-readable event log |
+//! | [`Recorder`](recorder::Recorder) | the client history, as JSON lines |
+//! | [`Spacetime`](spacetime::Spacetime) | the data for the HTML report's diagram |
 
 pub mod about;
 pub mod event;
+pub mod line_kind;
 pub mod logged;
 pub mod names;
 pub mod observer;

@@ -1,4 +1,4 @@
-//! What people call requests, values and messages: by the operations that are in them.
+//! Describes requests, log values and messages by the client operations that they contain.
 
 use std::collections::BTreeMap;
 
@@ -8,32 +8,34 @@ use synod_adapter::process::{Answer, Claim, Description, Facts, Refusal, Session
 use synod_linearizability::history::operation::{Action, Call, FILLER, Return, Text};
 
 use crate::trace::event::{Event, Outcome};
-use crate::trace::shown::Shown;
+use crate::trace::shown::{Shown, unnamed_value};
 
-/// A value longer than this is shown by its beginning.
+/// The number of bytes after which a key or value is truncated.
 const SHOWN_MAX: usize = 24;
-/// Of more votes or operations than this the rest is counted.
+/// The number of list entries after which the rest is only counted.
 const LISTED_MAX: usize = 4;
 
-/// A request: by its session, or where there are none by its client; and its number there.
+/// Identifies a request: its session, or its client if there are no sessions, and its sequence
+/// number.
 type Request = (Result<u64, Client>, u64);
 
-/// Knows who asked for what.
+/// An index of the operations in requests and log values, built from a run's events.
 #[derive(Clone)]
 pub struct Names {
     subject: Option<&'static dyn Subject>,
-    /// It tells what it executes, too.
+    /// Whether the system under test reports executed requests, without which values cannot be
+    /// named.
     hears_all: bool,
-    /// The operation behind each request, and whose it is.
+    /// The client and the formatted operation of each request.
     operations: BTreeMap<Request, (Client, String)>,
-    /// What each replica has executed since it last applied a slot.
+    /// The operations that each replica has executed since it last applied a slot.
     executed: BTreeMap<Node, Vec<String>>,
-    /// The operations in each value that somebody applied, by the value's hash.
+    /// The formatted operations of each applied value, by the value's hash.
     values: BTreeMap<u64, String>,
 }
 
 impl Names {
-    /// Nothing is known yet. Without a subject messages are so many bytes.
+    /// Creates an empty index. Without a `subject`, messages are described only by their length.
     #[must_use]
     pub fn new(subject: Option<&'static dyn Subject>) -> Self {
         Self {
@@ -41,11 +43,11 @@ impl Names {
             hears_all: subject.is_none_or(|subject| subject.tells_facts() == Facts::All),
             operations: BTreeMap::new(),
             executed: BTreeMap::new(),
-            values: BTreeMap::from([(value_hash(b""), "no operation".to_owned())]),
+            values: BTreeMap::from([(value_hash(b""), "no-op".to_owned())]),
         }
     }
 
-    /// Something happened.
+    /// Updates the index with an event.
     pub fn on(&mut self, event: &Event<'_>) {
         match event {
             Event::Invoked {
@@ -54,8 +56,8 @@ impl Names {
                 call,
                 ..
             } => {
-                let of = (*client, asked(call));
-                self.operations.insert(key(*client, *request), of);
+                let operation = (*client, asked(call));
+                self.operations.insert(key(*client, *request), operation);
             }
             Event::Fact { node, fact } => match fact {
                 Fact::Executed {
@@ -65,7 +67,7 @@ impl Names {
                     self.executed.entry(*node).or_default().push(name);
                 }
                 Fact::Applied { value, .. } if self.hears_all => {
-                    // Sessions are opened, and repeats passed over, without executing anything.
+                    // A slot that only opens sessions or repeats requests executes nothing.
                     let executed = self.executed.remove(node);
                     self.values.entry(*value).or_insert_with(|| {
                         executed.map_or_else(
@@ -83,20 +85,20 @@ impl Names {
         }
     }
 
-    /// The operations in a value, once somebody has applied it.
+    /// Returns the operations in the value with this hash, once a replica has applied it.
     #[must_use]
     pub fn value(&self, hash: u64) -> Option<&str> {
         self.values.get(&hash).map(String::as_str)
     }
 
-    /// The operation behind a client's request.
+    /// Describes the operation in a client's request, such as `put(k1, v)`.
     #[must_use]
     pub fn request(&self, client: Client, request: (u64, u64)) -> String {
         let known = self.operations.get(&key(client, request));
         known.map_or_else(|| numbered(request), |(_, operation)| operation.clone())
     }
 
-    /// The operation behind a session's request, and whose it is.
+    /// Describes the operation in a session's request with its client, such as `c1's put(k1, v)`.
     #[must_use]
     pub fn whose(&self, session: u64, sequence: u64) -> String {
         match self.operations.get(&(Ok(session), sequence)) {
@@ -105,10 +107,10 @@ impl Names {
         }
     }
 
-    /// What a message says.
+    /// Describes an encoded message. A message that cannot be decoded is described by its length.
     #[must_use]
     pub fn message(&self, from: Endpoint, to: Endpoint, bytes: &[u8]) -> String {
-        let said = self.subject.and_then(|subject| match (from, to) {
+        let decoded = self.subject.and_then(|subject| match (from, to) {
             (Endpoint::Client(client), _) => {
                 let (Session(session), sequence) = subject.dialect().asked(bytes)?;
                 Some(self.request(client, (session, sequence)))
@@ -118,19 +120,19 @@ impl Names {
             }
             _ => Some(described(&subject.reader()?.describe(bytes)?)),
         });
-        said.unwrap_or_else(|| format!("{} bytes", bytes.len()))
+        decoded.unwrap_or_else(|| format!("{} bytes", bytes.len()))
     }
 
     fn answer(&self, client: Client, answer: &Answer) -> String {
         match answer {
-            Answer::Registered { session, .. } => format!("session {}", session.0),
+            Answer::Registered { session, .. } => format!("session {} is open", session.0),
             Answer::Done {
                 session,
                 sequence,
                 result,
                 ..
             } => format!(
-                "{}: {}",
+                "{} returns {}",
                 self.request(client, (session.0, *sequence)),
                 returned(result)
             ),
@@ -139,15 +141,15 @@ impl Names {
                 sequence,
                 refusal,
             } => {
-                let why = match refusal {
-                    Refusal::Retry(Some(node)) => format!("ask {node}"),
-                    Refusal::Retry(None) => "try again".to_owned(),
-                    Refusal::Never => "never".to_owned(),
-                    Refusal::SessionGone => "the session is gone".to_owned(),
+                let reason = match refusal {
+                    Refusal::Retry(Some(node)) => format!("redirect to {node}"),
+                    Refusal::Retry(None) => "retry later".to_owned(),
+                    Refusal::Never => "permanent failure".to_owned(),
+                    Refusal::SessionGone => "session expired".to_owned(),
                 };
                 match self.operations.get(&key(client, (session.0, *sequence))) {
-                    Some((_, operation)) => format!("{operation}: {why}"),
-                    None => why,
+                    Some((_, operation)) => format!("{operation} is rejected ({reason})"),
+                    None => format!("request is rejected ({reason})"),
                 }
             }
         }
@@ -159,48 +161,51 @@ fn numbered((session, sequence): (u64, u64)) -> String {
 }
 
 fn key(client: Client, (session, sequence): (u64, u64)) -> Request {
-    let whose = if session == 0 {
+    let owner = if session == 0 {
         Err(client)
     } else {
         Ok(session)
     };
-    (whose, sequence)
+    (owner, sequence)
 }
 
-fn described(it: &Description) -> String {
-    let mut text = it.kind.to_owned();
-    if let Some(ballot) = it.ballot {
-        text.push_str(&format!(" {}", Shown(ballot)));
-    }
-    match (&it.claim, it.slot) {
-        (Claim::Votes(_, slots), _) => text.push_str(&format!(" slots {slots:?}")),
+/// Formats a message between replicas as `kind(details)`.
+fn described(message: &Description) -> String {
+    let ballot = message
+        .ballot
+        .map(|ballot| format!("ballot {}", Shown(ballot)));
+    let body = match (&message.claim, message.slot) {
+        (Claim::Votes(_, slots), _) => Some(format!("slots {slots:?}")),
         (Claim::Promise(promise), slot) => {
             let from = slot.unwrap_or(promise.from);
             let reports = promise.reports.iter().map(|report| {
                 let slot = report.slot;
                 if report.chosen {
-                    format!("{slot} chosen")
+                    format!("slot {slot} chosen")
                 } else {
-                    format!("{slot} at {}", Shown(report.ballot))
+                    format!("slot {slot} accepted at {}", Shown(report.ballot))
                 }
             });
-            let votes = match &reports.collect::<Vec<_>>()[..] {
-                [] => "no votes".to_owned(),
-                reports => format!("votes {}", listed(reports, ", ")),
+            let reports = match &reports.collect::<Vec<_>>()[..] {
+                [] => "no accepts".to_owned(),
+                reports => listed(reports, ", "),
             };
-            text.push_str(&format!(" from slot {from}, {votes}"));
+            Some(format!("from slot {from}, reporting {reports}"))
         }
         (Claim::Proposal { slot, value, .. }, _) => {
-            text.push_str(&format!(" slot {slot} with {}", Shown(*value)));
+            Some(format!("slot {slot}, {}", unnamed_value(*value)))
         }
-        (_, Some(slot)) => text.push_str(&format!(" slot {slot}")),
-        (_, None) => {}
+        (_, slot) => slot.map(|slot| format!("slot {slot}")),
+    };
+    let details: Vec<String> = ballot.into_iter().chain(body).collect();
+    if details.is_empty() {
+        return message.kind.to_owned();
     }
-    text
+    format!("{}({})", message.kind, details.join(", "))
 }
 
-fn listed(all: &[String], between: &str) -> String {
-    let shown = all[..all.len().min(LISTED_MAX)].join(between);
+fn listed(all: &[String], separator: &str) -> String {
+    let shown = all[..all.len().min(LISTED_MAX)].join(separator);
     match all.len().saturating_sub(LISTED_MAX) {
         0 => shown,
         more => format!("{shown} and {more} more"),
@@ -212,43 +217,42 @@ fn lossy(bytes: &Text) -> String {
         return String::from_utf8_lossy(bytes).into_owned();
     }
     let shown = String::from_utf8_lossy(&bytes[..SHOWN_MAX]);
-    // What a value is filled up with says nothing.
+    // Drop the padding that the workload adds to reach a value size.
     let shown = shown.trim_end_matches(char::from(FILLER));
     format!("{shown}.. ({} bytes)", bytes.len())
 }
 
-/// An operation in words.
+/// Formats an operation as a call, such as `put(k1, v)`.
 pub(super) fn asked(call: &Call) -> String {
     let key = lossy(&call.key);
     match &call.action {
-        Action::Get => format!("get {key}"),
-        Action::Put(new) => format!("put {key} {}", lossy(new)),
-        Action::Append(tag) => format!("append {key} {}", lossy(tag)),
+        Action::Get => format!("get({key})"),
+        Action::Put(new) => format!("put({key}, {})", lossy(new)),
+        Action::Append(tag) => format!("append({key}, {})", lossy(tag)),
         Action::Cas { expected, new } => format!(
-            "cas {key} {} {}",
+            "cas({key}, {}, {})",
             expected.as_ref().map_or_else(|| "absent".to_owned(), lossy),
             lossy(new)
         ),
-        Action::Delete => format!("delete {key}"),
+        Action::Delete => format!("delete({key})"),
     }
 }
 
-/// How an operation ended, in words.
-pub(super) fn heard(outcome: &Outcome) -> String {
+/// Describes the outcome of an already formatted `operation`.
+pub(super) fn completion(operation: &str, outcome: &Outcome) -> String {
     match outcome {
-        Outcome::Ok { result, .. } => returned(result),
-        Outcome::Fail => "refused".to_owned(),
-        Outcome::Unknown => "nothing, for ever".to_owned(),
+        Outcome::Ok { result, .. } => format!("{operation} returns {}", returned(result)),
+        Outcome::Fail => format!("{operation} fails without effect"),
+        Outcome::Unknown => "timed out, outcome unknown".to_owned(),
     }
 }
 
 fn returned(result: &Return) -> String {
-    let value =
-        |value: &Option<Text>, none: &str| value.as_ref().map_or_else(|| none.to_owned(), lossy);
+    let value = |value: &Option<Text>| value.as_ref().map_or_else(|| "absent".to_owned(), lossy);
     match result {
-        Return::Done => "done".to_owned(),
-        Return::Value(found) => value(found, "absent"),
-        Return::Mismatch(found) => format!("found {}", value(found, "nothing")),
+        Return::Done => "ok".to_owned(),
+        Return::Value(found) => value(found),
+        Return::Mismatch(found) => format!("mismatch (found {})", value(found)),
     }
 }
 
@@ -258,7 +262,7 @@ mod tests {
     use synod_builtin::paxos::Synod;
 
     #[test]
-    fn requests_and_values_are_called_by_their_operations() {
+    fn requests_and_values_are_named_by_their_operations() {
         let mut names = Names::new(Some(&Synod));
         let call = Call {
             key: b"k1"[..].into(),
@@ -274,12 +278,12 @@ mod tests {
         let request = Synod
             .dialect()
             .request(Session(session), sequence, 0, &call);
-        let said = |bytes: &[u8]| {
+        let describe = |bytes: &[u8]| {
             let replica = Endpoint::Node(Node(0));
             names.message(Endpoint::Client(client), replica, bytes)
         };
-        assert_eq!(said(&request), "put k1 p0.1");
-        assert_eq!(said(b"damaged"), "7 bytes");
+        assert_eq!(describe(&request), "put(k1, p0.1)");
+        assert_eq!(describe(b"corrupt"), "7 bytes");
 
         let executed = Fact::Executed {
             slot: 3,
@@ -296,7 +300,7 @@ mod tests {
             let node = Node(2);
             names.on(&Event::Fact { node, fact });
         }
-        assert_eq!(names.value(11), Some("c2's put k1 p0.1"));
+        assert_eq!(names.value(11), Some("c2's put(k1, p0.1)"));
         assert_eq!(names.value(12), Some("no new operation"));
     }
 }

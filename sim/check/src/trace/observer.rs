@@ -1,12 +1,13 @@
-//! Who watches a run: checkers and recorders, told of every event as it happens.
+//! The [`Observer`] trait, which checkers and recorders implement.
 
 use std::ops::ControlFlow;
 
 use crate::trace::event::{Event, Stamp};
 
-/// Watches a run. It never influences it, except by ending it.
+/// Receives every event of a run. An observer may end the run but must not influence it otherwise.
 pub trait Observer: Clone {
-    /// Something happened. `Break` ends the run: a violation was found.
+    /// Called by the simulator for each event, in order. Returns `Break` to end the run on a
+    /// violation.
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()>;
 
     /// Called right before each [`Event::Delivered`] with the event number of that message's
@@ -16,14 +17,14 @@ pub trait Observer: Clone {
     fn before_delivery(&mut self, _sent: u64) {}
 }
 
-/// Watches nothing.
+/// Ignores all events.
 impl Observer for () {
     fn on(&mut self, _: Stamp, _: &Event<'_>) -> ControlFlow<()> {
         ControlFlow::Continue(())
     }
 }
 
-/// Both watch; either ends the run.
+/// Passes every event to both observers. Either can end the run.
 impl<One: Observer, Two: Observer> Observer for (One, Two) {
     #[inline]
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
@@ -42,7 +43,7 @@ impl<One: Observer, Two: Observer> Observer for (One, Two) {
     }
 }
 
-/// Watches, if there is somebody.
+/// Passes every event to the observer, if there is one.
 impl<Some: Observer> Observer for Option<Some> {
     #[inline]
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {

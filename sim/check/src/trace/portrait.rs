@@ -1,4 +1,4 @@
-//! What a replica is when a run ends, in a line: by what was done to it and what it says of itself.
+//! Tracks a short summary of each replica's state, from lifecycle and instrumentation events.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -8,49 +8,49 @@ use synod_adapter::ids::Node;
 use crate::trace::event::Event;
 use crate::trace::shown::Shown;
 
-/// What a replica does that does not follow.
+/// The role of a replica that is not a follower.
 #[derive(Clone, Copy, Debug)]
 enum Role {
     Campaigns,
     Leads,
 }
 
-/// A replica.
+/// The state of one replica in its current boot.
 #[derive(Clone, Default, Debug)]
 struct Portrait {
     life: Option<&'static str>,
     boot: u64,
     role: Option<(Role, BallotPair)>,
-    /// The role was seen in messages, where its end does not show.
+    /// Whether the role was inferred from messages, which do not show when a role ends.
     is_inferred: bool,
     promised: Option<BallotPair>,
-    /// The newest vote.
+    /// The highest accepted slot, with its highest ballot.
     voted: Option<(u64, BallotPair)>,
-    /// The newest slot that it knows to be chosen.
+    /// The highest committed slot.
     chosen: Option<u64>,
     applied: Option<u64>,
 }
 
-/// What there is to say of a replica.
+/// The labels of the fields of a replica's state. The last three are the highest such slots.
 pub const ASPECTS: [&str; 7] = [
-    "life",
+    "status",
     "boot",
     "role",
     "promised",
-    "newest vote",
-    "chosen",
-    "applied",
+    "last accepted",
+    "last committed",
+    "last applied",
 ];
 
-/// All replicas.
+/// The state summaries of all replicas.
 #[derive(Clone, Default, Debug)]
 pub struct Portraits(Vec<Portrait>);
 
 impl Portraits {
-    /// Something happened. Gives the replica that it may have changed.
+    /// Applies an event, and returns the replica whose state it may have changed.
     pub fn on(&mut self, event: &Event<'_>) -> Option<Node> {
-        let (node, life) = match event {
-            Event::Boot { node, .. } => (node, "recovers"),
+        let (node, status) = match event {
+            Event::Boot { node, .. } => (node, "recovering"),
             Event::Ready(node) | Event::Resumed(node) => (node, "up"),
             Event::Killed(node) | Event::PowerLost(node) => (node, "down"),
             Event::Halted { node, .. } => (node, "halted"),
@@ -68,7 +68,7 @@ impl Portraits {
                 ..Portrait::default()
             };
         }
-        portrait.life = Some(life);
+        portrait.life = Some(status);
         Some(*node)
     }
 
@@ -80,53 +80,56 @@ impl Portraits {
         &mut self.0[at]
     }
 
-    /// What a replica is, in the order of [`ASPECTS`]; empty where nothing is known.
+    /// Returns the state of `node` in the order of [`ASPECTS`]. An unknown field is empty.
     #[must_use]
     pub fn aspects(&self, node: Node) -> [String; 7] {
-        let it = self.0.get(usize::from(node.0)).cloned();
-        let it = it.unwrap_or_default();
+        let replica = self.0.get(usize::from(node.0)).cloned();
+        let replica = replica.unwrap_or_default();
         let slot = |slot: Option<u64>| slot.map_or_else(String::new, |slot| slot.to_string());
-        let promised = it.promised.map(|ballot| Shown(ballot).to_string());
-        let vote = it
+        let promised = replica.promised.map(|ballot| Shown(ballot).to_string());
+        let accepted = replica
             .voted
-            .map(|(slot, at)| format!("slot {slot} at {}", Shown(at)));
+            .map(|(slot, ballot)| format!("slot {slot} at ballot {}", Shown(ballot)));
         [
-            it.life.unwrap_or("down").to_owned(),
-            it.boot.to_string(),
-            it.role().unwrap_or_else(|| "follows".to_owned()),
+            replica.life.unwrap_or("down").to_owned(),
+            replica.boot.to_string(),
+            replica.role().unwrap_or_else(|| "follower".to_owned()),
             promised.unwrap_or_default(),
-            vote.unwrap_or_default(),
-            slot(it.chosen),
-            slot(it.applied),
+            accepted.unwrap_or_default(),
+            slot(replica.chosen),
+            slot(replica.applied),
         ]
     }
 
-    /// Roles were seen in messages, where no end of one shows: each is called the last that was seen.
+    /// Marks all roles as inferred from messages. Such a role may have ended unnoticed, so it is
+    /// shown as "last seen as".
     pub fn were_inferred(&mut self) {
         for portrait in &mut self.0 {
             portrait.is_inferred = true;
         }
     }
 
-    /// A line for each.
+    /// Returns one line of text per replica.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let nodes = (0..).map(Node);
         let lines = nodes.zip(&self.0);
-        lines.map(|(node, it)| format!("{node} {it}")).collect()
+        lines
+            .map(|(node, replica)| format!("{node} {replica}"))
+            .collect()
     }
 }
 
 impl Portrait {
     fn role(&self) -> Option<String> {
         let (role, ballot) = self.role?;
-        let does = match (role, self.is_inferred) {
-            (Role::Campaigns, false) => "campaigns",
-            (Role::Campaigns, true) => "last campaigned",
-            (Role::Leads, false) => "leads",
-            (Role::Leads, true) => "last led",
+        let role = match (role, self.is_inferred) {
+            (Role::Campaigns, false) => "candidate",
+            (Role::Campaigns, true) => "last seen as candidate",
+            (Role::Leads, false) => "leader",
+            (Role::Leads, true) => "last seen as leader",
         };
-        Some(format!("{does} at {}", Shown(ballot)))
+        Some(format!("{role} at ballot {}", Shown(ballot)))
     }
 
     fn says(&mut self, fact: &Fact) {
@@ -141,7 +144,7 @@ impl Portrait {
             }
             Fact::Promised(ballot) => {
                 self.promised = Some(ballot);
-                // Whoever promises to follow a higher one has given up its own.
+                // A candidate that promises a higher ballot has abandoned its own campaign.
                 if matches!(self.role, Some((Role::Campaigns, own)) if own < ballot) {
                     self.role = None;
                 }
@@ -179,13 +182,13 @@ impl Display for Portrait {
             write!(f, ", promised {}", Shown(promised))?;
         }
         if let Some((slot, ballot)) = self.voted {
-            write!(f, ", newest vote slot {slot} at {}", Shown(ballot))?;
+            write!(f, ", last accepted slot {slot} at ballot {}", Shown(ballot))?;
         }
         if let Some(slot) = self.chosen {
-            write!(f, ", knows slot {slot} to be chosen")?;
+            write!(f, ", last committed slot {slot}")?;
         }
         if let Some(slot) = self.applied {
-            write!(f, ", applied slot {slot}")?;
+            write!(f, ", last applied slot {slot}")?;
         }
         Ok(())
     }
@@ -196,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_says_what_a_replica_is_now() {
+    fn summary_shows_the_current_state() {
         let mut portraits = Portraits::default();
         let node = Node(1);
         let voted = |slot| Fact::Voted {
@@ -214,22 +217,30 @@ mod tests {
         ] {
             portraits.on(&event);
         }
-        let told = [
+        let expected = [
             "r1 down, boot 0",
-            "r2 up, boot 1, leads at 2.r2, newest vote slot 4 at 2.r2",
+            "r2 up, boot 1, leader at ballot 2.r2, last accepted slot 4 at ballot 2.r2",
         ];
-        assert_eq!(portraits.lines(), told);
-        let aspects = ["up", "1", "leads at 2.r2", "", "slot 4 at 2.r2", "", ""];
+        assert_eq!(portraits.lines(), expected);
+        let aspects = [
+            "up",
+            "1",
+            "leader at ballot 2.r2",
+            "",
+            "slot 4 at ballot 2.r2",
+            "",
+            "",
+        ];
         assert_eq!(portraits.aspects(node), aspects);
         let (campaigned, promised) = (Fact::Campaigned((3, 1)), Fact::Promised((3, 2)));
         for fact in [&campaigned, &promised] {
             portraits.on(&Event::Fact { node, fact });
         }
-        assert_eq!(portraits.aspects(node)[2], "follows");
+        assert_eq!(portraits.aspects(node)[2], "follower");
         portraits.on(&Event::Fact { node, fact: &led });
         portraits.on(&Event::Killed(node));
-        assert!(portraits.lines()[1].starts_with("r2 down, boot 1, leads"));
+        assert!(portraits.lines()[1].starts_with("r2 down, boot 1, leader"));
         portraits.on(&Event::Boot { node, boot: 2 });
-        assert_eq!(portraits.lines()[1], "r2 recovers, boot 2");
+        assert_eq!(portraits.lines()[1], "r2 recovering, boot 2");
     }
 }

@@ -1,8 +1,8 @@
-//! Keeps the history of a run as JSON lines: one for each call, and one for each end of an
-//! operation.
+//! Records the client history of a run as JSON lines, one per invocation and one per completion.
 //!
-//! Times are event numbers, so that the order is total. An operation that was given up has no end, unless its
-//! answer comes after all. Reads that were answered again stand behind all others.
+//! Times are event numbers, so the order is total. An operation with an unknown outcome has no
+//! completion line unless a late reply arrives. The extra reads that stand for duplicate replies
+//! ([`Event::Reread`]) are written after all other lines.
 
 use std::fmt::Write;
 use std::ops::ControlFlow;
@@ -14,7 +14,7 @@ use synod_linearizability::history::operation::{Action, Call, Return, Text};
 use crate::trace::event::{Event, Outcome, Stamp};
 use crate::trace::observer::Observer;
 
-/// Records the history.
+/// An observer that records the client history.
 #[derive(Clone, Debug, Default)]
 pub struct Recorder {
     history: String,
@@ -22,11 +22,11 @@ pub struct Recorder {
     reread: Vec<Reread>,
 }
 
-/// A read that was answered again: its process, what it read, and how and when it began and ended.
+/// An [`Event::Reread`]: its process, call, invocation time, outcome and completion time.
 type Reread = (u32, Call, Stamp, Outcome, Stamp);
 
 impl Recorder {
-    /// The history as JSON lines.
+    /// Returns the history as JSON lines.
     #[must_use]
     pub fn into_history(mut self) -> String {
         for (process, call, since, outcome, until) in std::mem::take(&mut self.reread) {
@@ -84,7 +84,7 @@ impl Recorder {
             line["slot"] = json!(slot);
             line["index"] = json!(index);
         }
-        writeln!(self.history, "{line}").expect("a string takes everything");
+        writeln!(self.history, "{line}").expect("writing to a string cannot fail");
     }
 }
 

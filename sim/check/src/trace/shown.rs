@@ -1,4 +1,4 @@
-//! How ballots, hashes and facts are written for people.
+//! Human-readable formats of ballots, hashes, message faults and instrumentation events.
 
 use std::fmt::{self, Formatter};
 
@@ -6,9 +6,17 @@ use synod_adapter::fact::{BallotPair, Fact};
 
 use crate::trace::event::Fate;
 
-/// How a thing of the trace is written for people. A ballot is `round.replica`, a hash its first
-/// half.
+/// Wraps a value to display it as in the event log.
+///
+/// A ballot is `round.replica`, and a hash is its upper 32 bits in hexadecimal. A [`Fate`] or a
+/// [`Fact`] is the predicate of a sentence about a message or a replica.
 pub struct Shown<T>(pub T);
+
+/// Formats a log value by its hash. At the end of a run, the event log replaces this text with the
+/// value's operations if they are known.
+pub(super) fn unnamed_value(hash: u64) -> String {
+    format!("value {}", Shown(hash))
+}
 
 impl fmt::Display for Shown<BallotPair> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -26,12 +34,12 @@ impl fmt::Display for Shown<Fate> {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         f.write_str(match self.0 {
             Fate::Lost => "is lost",
-            Fate::Waits => "waits",
-            Fate::Late => "takes longer",
-            Fate::Again => "comes again",
-            Fate::Damaged => "comes damaged",
-            Fate::Overtaken => "comes behind a later one",
-            Fate::Told => "goes as it is told",
+            Fate::Waits => "is held back",
+            Fate::Late => "is delayed",
+            Fate::Again => "is duplicated",
+            Fate::Damaged => "is corrupted",
+            Fate::Overtaken => "is reordered",
+            Fate::Told => "is overridden",
         })
     }
 }
@@ -44,53 +52,60 @@ impl fmt::Display for Shown<&Fact> {
                 chosen_below,
                 torn,
             } => {
-                let tail = if torn { ", its torn tail cut" } else { "" };
+                let tail = if torn {
+                    ", after truncating a torn log tail"
+                } else {
+                    ""
+                };
                 write!(
                     f,
-                    "comes back with promise {}, chosen below slot {chosen_below}{tail}",
+                    "recovers with a promise of ballot {} and the slots below {chosen_below} \
+                     committed{tail}",
                     Shown(promised)
                 )
             }
-            Fact::Promised(ballot) => write!(f, "promises {}", Shown(ballot)),
+            Fact::Promised(ballot) => write!(f, "promises ballot {}", Shown(ballot)),
             Fact::Voted {
                 slot,
                 ballot,
                 value,
             } => write!(
                 f,
-                "votes in slot {slot} at {} for {}",
+                "accepts slot {slot} at ballot {}: {}",
                 Shown(ballot),
-                Shown(value)
+                unnamed_value(value)
             ),
-            Fact::Campaigned(ballot) => write!(f, "campaigns at {}", Shown(ballot)),
-            Fact::Led(ballot) => write!(f, "leads at {}", Shown(ballot)),
-            Fact::SteppedDown(ballot) => write!(f, "leads no more at {}", Shown(ballot)),
-            Fact::Chosen { slot, value } => write!(f, "knows that slot {slot} is {}", Shown(value)),
-            Fact::Decided { below } => write!(f, "knows that all slots below {below} are decided"),
+            Fact::Campaigned(ballot) => write!(f, "campaigns at ballot {}", Shown(ballot)),
+            Fact::Led(ballot) => write!(f, "becomes leader at ballot {}", Shown(ballot)),
+            Fact::SteppedDown(ballot) => write!(f, "steps down from ballot {}", Shown(ballot)),
+            Fact::Chosen { slot, value } => {
+                write!(f, "commits slot {slot}: {}", unnamed_value(value))
+            }
+            Fact::Decided { below } => write!(f, "commits all slots below {below}"),
             Fact::Applied { slot, value, state } => write!(
                 f,
-                "applies slot {slot}, {}, and is in state {}",
-                Shown(value),
+                "applies slot {slot}: {}, state digest {}",
+                unnamed_value(value),
                 Shown(state)
             ),
             Fact::Installed { below, state } => write!(
                 f,
-                "goes on from a snapshot of all slots below {below}, in state {}",
+                "installs a snapshot of the slots below {below}, state digest {}",
                 Shown(state)
             ),
             Fact::FellBack => write!(
                 f,
-                "comes back from its older snapshot, for the newest is damaged"
+                "falls back to its older snapshot because the newest is corrupt"
             ),
-            Fact::Resumed => write!(f, "goes on with a snapshot of which it had a part"),
-            Fact::FoundDamage(file) => write!(f, "finds {file} damaged, and replaces it"),
+            Fact::Resumed => write!(f, "resumes a partial snapshot transfer"),
+            Fact::FoundDamage(file) => write!(f, "finds {file} corrupt and will replace it"),
             Fact::Repairs { is_chosen } => write!(
                 f,
-                "has a damaged log, and votes for nothing until {}",
+                "finds its log corrupt and stays out of quorums until {}",
                 if is_chosen {
-                    "it has learned again what was chosen"
+                    "it has relearned the committed slots"
                 } else {
-                    "it is repaired"
+                    "the log is repaired"
                 }
             ),
             Fact::Repaired {
@@ -98,11 +113,13 @@ impl fmt::Display for Shown<&Fact> {
                 below,
             } => write!(
                 f,
-                "is repaired: it knows all slots below {below}, and what its log lost was in those"
+                "finishes its log repair: it has all slots below {below}, which cover every lost \
+                 accept"
             ),
             Fact::Repaired { ballot, below } => write!(
                 f,
-                "is repaired: {} was told of nothing from slot {below} on",
+                "finishes its log repair: the leader of ballot {} found no accepts from slot \
+                 {below} on",
                 Shown(ballot)
             ),
             Fact::Executed {
@@ -113,7 +130,8 @@ impl fmt::Display for Shown<&Fact> {
             } => {
                 write!(
                     f,
-                    "executes request {sequence} of session {session} at {slot}.{index}"
+                    "executes request {sequence} of session {session} at log position \
+                     {slot}.{index}"
                 )
             }
         }

@@ -1,8 +1,9 @@
-//! Keeps what a page draws of a run: messages with their ends, what becomes of replicas, faults, and
-//! operations, each as a row of a few words and not as a line of text.
+//! Records the data for the HTML report's space-time diagram: messages, replica events, faults and
+//! operations, each as a compact typed row.
 //!
-//! The newest four million rows are kept. Of older ones there stays what lasts (who led, which fault
-//! held) and what each replica had become. Sealed parts are shared, so a copy costs little.
+//! About the last four million rows are kept. Of older rows, only those that begin or end a span
+//! (such as a leadership or a fault) survive, along with the resulting replica states. Full chunks
+//! of rows are shared between copies, so forking a run is cheap.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::{self, Formatter};
@@ -18,102 +19,104 @@ use crate::trace::event::{Event, Fate, Stamp};
 use crate::trace::observer::Observer;
 use crate::trace::portrait::Portraits;
 
-/// So many rows are sealed together.
+/// The number of rows in a full chunk.
 const SEALED: usize = 4_096;
-/// So many sealed parts are kept.
+/// The maximum number of full chunks that are kept.
 const PARTS_MAX: usize = 1_000;
 
-/// What happened.
+/// The content of a [`Row`].
 #[derive(Clone, Debug)]
 pub enum What {
-    /// A message left. Its number is the event's.
+    /// A message was sent. The row's event number identifies the message.
     Sent {
-        /// From.
+        /// The sender.
         from: Endpoint,
-        /// To.
+        /// The receiver.
         to: Endpoint,
-        /// Its kind.
+        /// The message type.
         kind: &'static str,
-        /// The first and the last slot that it is about.
+        /// The first and the last slot in the message, inclusive.
         slots: Option<(u64, u64)>,
-        /// Its ballot.
+        /// The ballot in the message.
         ballot: Option<BallotPair>,
     },
-    /// A message arrived.
+    /// A message was delivered.
     Delivered {
-        /// From.
+        /// The sender.
         from: Endpoint,
-        /// To.
+        /// The receiver.
         to: Endpoint,
         /// The event number of its send; `None` if [`Observer::before_delivery`] was not called.
         sent: Option<u64>,
     },
-    /// A process started.
+    /// A replica started, with its boot number.
     Boot(Node, u64),
-    /// A process finished its recovery.
+    /// A replica finished recovery.
     Ready(Node),
-    /// A process was killed.
+    /// A replica's process was killed.
     Killed(Node),
-    /// A node lost power.
+    /// A replica lost power.
     PowerLost(Node),
-    /// A process stopped by its own will.
+    /// A replica stopped itself, with the reason.
     Halted(Node, Arc<str>),
-    /// A process says something for whoever reads the story.
+    /// A replica wrote a line to the event log.
     Noted(Node, Arc<str>),
-    /// A process is not scheduled any more.
+    /// A replica was paused.
     Paused(Node),
-    /// It is scheduled again.
+    /// A paused replica was resumed.
     Resumed(Node),
-    /// A disk operation failed.
+    /// A disk operation failed, with the operation's name and the error.
     DiskFailed(Node, &'static str, DiskError),
-    /// The replica says that it did something.
+    /// A replica reported an instrumentation event.
     Fact(Node, Fact),
-    /// Its messages show for the first time that it leads at this rank.
+    /// A replica's messages first show it as leader at this ballot.
     Leads(Node, BallotPair),
-    /// Its messages show for the first time that it campaigns at this rank.
+    /// A replica's messages first show it as candidate at this ballot.
     Campaigns(Node, BallotPair),
-    /// A fault begins: its kind, and whom it concerns.
+    /// A lasting fault began. The text has the fault's name and targets.
     FaultBegins(Arc<str>),
-    /// It ends.
+    /// A lasting fault ended.
     FaultEnds(Arc<str>),
-    /// A fault of an instant.
+    /// An instantaneous fault was injected.
     FaultHappens(Arc<str>),
-    /// A fault took effect at a replica.
+    /// A fault took effect at a replica, with the effect's name and an optional description.
     Effect(&'static str, Node, Option<Arc<str>>),
-    /// A client started an operation, as this process of the history.
+    /// A process of the history invoked an operation, on this client.
     Invoked(u32, Client),
-    /// A process knows how its operation ended, or gave it up; then it may know later.
+    /// A process completed its operation. A late reply after an unknown outcome adds a second row.
     Returned(u32),
-    /// A client hears another value of a read that began then, as this process of the history.
+    /// An [`Event::Reread`], with its process, its client and the invocation of the original read.
     Reread(u32, Client, Stamp),
 }
 
-/// Something that happened, and when.
+/// One recorded event.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// When.
+    /// The time and number of the event.
     pub stamp: Stamp,
-    /// What.
+    /// The content of the event.
     pub what: What,
 }
 
-/// Records.
+/// An observer that records the rows of a space-time diagram.
 #[derive(Clone)]
 pub struct Spacetime {
     subject: &'static dyn Subject,
     replicas: u8,
     parts: VecDeque<Arc<Vec<Row>>>,
     newest: Vec<Row>,
-    /// Of what is forgotten: what lasts, how many rows, and what the replicas had become.
+    /// The discarded rows that begin or end a span.
     lasting: Vec<Row>,
     forgotten: u64,
     forgotten_calls: u32,
+    /// The replica states after the last discarded row.
     portraits: Portraits,
     /// The send that the next delivery belongs to.
     arriving: Option<u64>,
     /// The sends of the messages that were in flight when the run ended.
     in_flight: BTreeSet<u64>,
-    /// By replica, at which rank it was last seen to lead or to campaign.
+    /// The last ballot at which each replica's messages showed it as leader (`true`) or as
+    /// candidate.
     seen: BTreeMap<(Node, bool), BallotPair>,
     last: Stamp,
 }
@@ -127,7 +130,7 @@ impl fmt::Debug for Spacetime {
 }
 
 impl Spacetime {
-    /// A recorder of a run of so many replicas.
+    /// Creates a recorder for a run with `replicas` replicas.
     #[must_use]
     pub fn new(subject: &'static dyn Subject, replicas: u8) -> Self {
         Self {
@@ -146,43 +149,43 @@ impl Spacetime {
         }
     }
 
-    /// How many replicas there are.
+    /// Returns the number of replicas.
     #[must_use]
     pub const fn replicas(&self) -> u8 {
         self.replicas
     }
 
-    /// All rows that are kept, in order.
+    /// Iterates in order over the rows that were not discarded.
     pub fn rows(&self) -> impl Iterator<Item = &Row> + Clone {
         let parts = self.parts.iter().flat_map(|part| part.iter());
         parts.chain(&self.newest)
     }
 
-    /// Of what is not kept: what lasts.
+    /// Returns the rows from the discarded part of the run that begin or end a span.
     #[must_use]
     pub fn lasting(&self) -> &[Row] {
         &self.lasting
     }
 
-    /// How many rows of those that a page shows are not kept.
+    /// Returns the number of discarded rows that the report would have drawn ([`What::is_shown`]).
     #[must_use]
     pub const fn forgotten(&self) -> u64 {
         self.forgotten
     }
 
-    /// How many of these were calls of operations.
+    /// Returns the number of discarded invocations.
     #[must_use]
     pub const fn forgotten_calls(&self) -> u32 {
         self.forgotten_calls
     }
 
-    /// What the replicas had become before the first row that is kept.
+    /// Returns the replica states before the first of [`Self::rows`].
     #[must_use]
     pub const fn before(&self) -> &Portraits {
         &self.portraits
     }
 
-    /// The last event of the run.
+    /// Returns the stamp of the run's last event.
     #[must_use]
     pub const fn last(&self) -> Stamp {
         self.last
@@ -236,13 +239,13 @@ impl Spacetime {
                 (_, Endpoint::Client(_)) => "reply",
                 _ => "message",
             },
-            |it| it.kind,
+            |message| message.kind,
         );
-        let slots = described.as_ref().and_then(|it| match &it.claim {
+        let slots = described.as_ref().and_then(|message| match &message.claim {
             Claim::Votes(_, slots) => Some((*slots.iter().min()?, *slots.iter().max()?)),
-            _ => it.slot.map(|slot| (slot, slot)),
+            _ => message.slot.map(|slot| (slot, slot)),
         });
-        let ballot = described.and_then(|it| it.ballot);
+        let ballot = described.and_then(|message| message.ballot);
         self.see(stamp, from, to, bytes);
         let what = What::Sent {
             from,
@@ -254,7 +257,7 @@ impl Spacetime {
         self.keep(stamp, what);
     }
 
-    /// Who leads and who campaigns, as the messages show it: facts may be off.
+    /// Infers leaders and candidates from a message, because instrumentation may be disabled.
     fn see(&mut self, stamp: Stamp, from: Endpoint, to: Endpoint, bytes: &[u8]) {
         let (Endpoint::Node(node), Endpoint::Node(_)) = (from, to) else {
             return;
@@ -273,7 +276,7 @@ impl Spacetime {
 }
 
 impl What {
-    /// Whether it begins or ends something that lasts.
+    /// Returns whether the row begins or ends a span, such as a downtime, a leadership or a fault.
     #[must_use]
     pub const fn lasts(&self) -> bool {
         matches!(
@@ -293,7 +296,7 @@ impl What {
         )
     }
 
-    /// Whether a page draws it by itself: as a message, or as a happening.
+    /// Returns whether the report draws the row as its own arrow or marker.
     #[must_use]
     pub const fn is_shown(&self) -> bool {
         !matches!(
@@ -306,7 +309,8 @@ impl What {
         )
     }
 
-    /// What it says of a replica, as the event that it was; none when it says nothing.
+    /// Converts a row that affects a replica's state back into its event. Returns `None` for other
+    /// rows.
     #[must_use]
     pub fn as_event(&self) -> Option<Event<'_>> {
         Some(match self {
@@ -385,12 +389,12 @@ impl Observer for Spacetime {
                 What::Effect(kind, *node, harm.map(|harm| Arc::from(harm.to_string())))
             }
             Event::Session { node, begins, .. } => {
-                let what = if *begins {
-                    "session begins"
+                let label = if *begins {
+                    "link session established"
                 } else {
-                    "session ends"
+                    "link session closed"
                 };
-                What::Effect(what, *node, None)
+                What::Effect(label, *node, None)
             }
             // A corrupted message still arrives, so its arrow alone would not show the fault.
             Event::Befell {
@@ -403,7 +407,7 @@ impl Observer for Spacetime {
                     return ControlFlow::Continue(());
                 };
                 let text = format!("the message from {from} to {to} arrives corrupted");
-                What::Effect("damaged", *node, Some(Arc::from(text)))
+                What::Effect("corruption", *node, Some(Arc::from(text)))
             }
             // Losses, delays and duplicates show in the message's arrows.
             Event::Befell { .. }
@@ -429,7 +433,7 @@ mod tests {
     use synod_adapter::time::Instant;
     use synod_builtin::paxos::Synod;
 
-    fn told(events: &[(u64, Event<'_>)]) -> Spacetime {
+    fn record(events: &[(u64, Event<'_>)]) -> Spacetime {
         let mut seen = Spacetime::new(&Synod, 3);
         for (number, event) in events {
             let stamp = Stamp {
@@ -442,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn of_what_is_forgotten_stays_what_lasts_and_what_replicas_are() {
+    fn discarding_rows_keeps_spans_and_replica_states() {
         let node = Node(0);
         let fact = Fact::Promised((7, 1));
         let mut events = vec![
@@ -451,7 +455,7 @@ mod tests {
         ];
         let rows = (SEALED * (PARTS_MAX + 1)) as u64;
         events.extend((2..rows).map(|number| (number, Event::Ready(Node(1)))));
-        let seen = told(&events);
+        let seen = record(&events);
         assert_eq!(seen.forgotten(), SEALED as u64);
         assert_eq!(seen.rows().count(), SEALED * PARTS_MAX);
         assert!(matches!(
@@ -463,7 +467,7 @@ mod tests {
         ));
         assert_eq!(
             seen.before().lines()[0],
-            "r1 recovers, boot 1, promised 7.r2"
+            "r1 recovering, boot 1, promised 7.r2"
         );
     }
 }

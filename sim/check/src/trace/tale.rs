@@ -1,5 +1,7 @@
-//! The tale of a run, as a person reads it: a line an event that matters, and one a message for
-//! those who want to see the wire.
+//! The human-readable event log of a run.
+//!
+//! The text of a line is for people and may change. Programs should use [`Line::about`] and
+//! [`Line::kind`].
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Formatter};
@@ -10,56 +12,57 @@ use synod_adapter::fact::{BallotPair, Fact};
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::process::{Facts, Reader, Subject};
 use synod_adapter::time::Instant;
-use synod_linearizability::history::operation::Text;
+use synod_linearizability::history::operation::Call;
 use synod_port::files::DiskError;
 
 use crate::trace::about::{About, NOTE};
-use crate::trace::event::{Event, Stamp};
-use crate::trace::names::{Names, asked, heard};
+use crate::trace::event::{Event, Outcome, Stamp};
+use crate::trace::names::{Names, asked, completion};
 use crate::trace::observer::Observer;
 use crate::trace::portrait::Portraits;
-use crate::trace::shown::Shown;
+use crate::trace::shown::{Shown, unnamed_value};
 
-/// How closely one has to look to see a line.
+/// The verbosity level from which a line is shown.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Depth {
-    /// What replicas and clients do, and what is done to them.
+    /// Actions of replicas and clients, and faults (`-v`).
     Story,
-    /// Every message, and what became of it.
+    /// Also every message and every write that becomes durable (`-vv`).
     Wire,
 }
 
-/// A line of the tale. It is shown with its virtual seconds and its event's number.
+/// One line of the event log. It is displayed as virtual seconds, `#` and the event number, and
+/// text.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Line {
-    /// How deep it lies.
+    /// The verbosity level from which the line is shown.
     pub depth: Depth,
-    /// When it was.
+    /// The virtual time of the event.
     pub time: Instant,
-    /// The event's number: a time of the history.
+    /// The event's number, which the client history uses as its `time`.
     pub number: u64,
-    /// What it is about.
+    /// The tags for filtering.
     pub about: About,
-    /// What a replica is from now on, if that has changed.
+    /// The new state of the replica, if the event changed it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<State>,
-    /// What happened.
+    /// The description of the event.
     pub text: String,
 }
 
-/// What a replica is.
+/// The displayed state of one replica.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct State {
-    /// Its name.
+    /// The replica's name, such as `r1`.
     pub node: String,
-    /// In the order of [`ASPECTS`](crate::trace::portrait::ASPECTS).
+    /// The values, in the order of [`ASPECTS`](crate::trace::portrait::ASPECTS).
     pub aspects: [String; 7],
 }
 
 impl Line {
-    /// Whether a replica noted or logged it. That may name the hour or an address, so it says nothing where
-    /// two tales are compared.
+    /// Returns whether the line is a replica's own log output. Such output may contain wall-clock
+    /// times or addresses, so it must be ignored when two event logs are compared.
     #[must_use]
     pub fn is_note(&self) -> bool {
         self.about.kind.as_deref() == Some(NOTE)
@@ -72,7 +75,7 @@ impl fmt::Display for Line {
     }
 }
 
-/// The tale as text, as deep as is asked.
+/// Formats the lines up to verbosity `depth`, one per line of text.
 #[must_use]
 pub fn text_of(lines: &[Line], depth: Depth) -> String {
     lines
@@ -82,31 +85,34 @@ pub fn text_of(lines: &[Line], depth: Depth) -> String {
         .collect()
 }
 
-/// Tells the tale.
+/// An observer that builds the event log.
 #[derive(Clone)]
 pub struct Teller {
     reader: Option<&'static dyn Reader>,
     names: Names,
     lines: Vec<Line>,
-    /// Lines with the hash of a value that may get a name later.
+    /// The (line index, value hash) pairs to replace with the value's operations at the end of the
+    /// run.
     hashes: Vec<(usize, u64)>,
-    /// What the event that is told of is about.
+    /// The tags of the current event.
     about: About,
-    /// The key of each operation, by process.
-    keys: BTreeMap<u32, Text>,
+    /// The latest operation of each process.
+    calls: BTreeMap<u32, Call>,
     portraits: Portraits,
-    /// As each replica was when something was last told of it.
+    /// The last logged state of each replica.
     seen: BTreeMap<Node, [String; 7]>,
-    /// What the event that is told of has changed.
+    /// The state change caused by the current event.
     state: Option<State>,
-    /// A subject whose facts do not tell who leads and campaigns: that is seen in its messages.
+    /// The system under test, if it does not report campaigns and leadership. Both are then
+    /// inferred from its messages.
     mute: Option<&'static dyn Subject>,
-    /// At which ballots each replica was last seen to campaign, and to lead.
+    /// For each replica, the last ballots at which its messages showed it as candidate and as
+    /// leader.
     roles: BTreeMap<Node, [Option<BallotPair>; 2]>,
 }
 
 impl Teller {
-    /// A teller that can name the messages of this subject.
+    /// Creates an empty event log. Without a `subject`, messages are shown only by their length.
     #[must_use]
     pub fn new(subject: Option<&'static dyn Subject>) -> Self {
         Self {
@@ -115,7 +121,7 @@ impl Teller {
             lines: Vec::new(),
             hashes: Vec::new(),
             about: About::default(),
-            keys: BTreeMap::new(),
+            calls: BTreeMap::new(),
             portraits: Portraits::default(),
             seen: BTreeMap::new(),
             state: None,
@@ -124,13 +130,13 @@ impl Teller {
         }
     }
 
-    /// What was told, and a line about each replica as it is now.
+    /// Returns the event log, and one line per replica with its final state.
     #[must_use]
     pub fn into_lines(mut self) -> (Vec<Line>, Vec<String>) {
         for (line, value) in self.hashes {
             if let Some(name) = self.names.value(value) {
                 let text = &mut self.lines[line].text;
-                *text = text.replacen(&Shown(value).to_string(), name, 1);
+                *text = text.replacen(&unnamed_value(value), name, 1);
             }
         }
         if self.mute.is_some() {
@@ -153,14 +159,14 @@ impl Teller {
         });
     }
 
-    /// Tells what a message shows for the first time of who campaigns and leads, as if that had been said.
+    /// Logs a campaign or a new leadership when a message from `node` first reveals it.
     fn infer(&mut self, stamp: Stamp, node: Node, bytes: &[u8]) {
         let Some(subject) = self.mute else {
             return;
         };
-        let shown = [subject.campaigns(node, bytes), subject.leads(node, bytes)];
+        let ballots = [subject.campaigns(node, bytes), subject.leads(node, bytes)];
         let facts = [Fact::Campaigned, Fact::Led];
-        for (role, (ballot, fact)) in shown.into_iter().zip(facts).enumerate() {
+        for (role, (ballot, fact)) in ballots.into_iter().zip(facts).enumerate() {
             if ballot.is_some() && self.roles.entry(node).or_default()[role] != ballot {
                 self.roles.entry(node).or_default()[role] = ballot;
                 let fact = &fact(ballot.unwrap_or_default());
@@ -169,7 +175,13 @@ impl Teller {
         }
     }
 
-    /// What a replica is now, if that is not what it was.
+    /// Describes the outcome of the latest operation of `process`.
+    fn outcome_text(&self, process: u32, outcome: &Outcome) -> String {
+        let operation = self.calls.get(&process).map(asked);
+        completion(operation.as_deref().unwrap_or("its operation"), outcome)
+    }
+
+    /// Returns the state of `node` if it differs from the last logged state.
     fn changed(&mut self, node: Node) -> Option<State> {
         let aspects = self.portraits.aspects(node);
         let before = self.seen.insert(node, aspects.clone());
@@ -203,42 +215,40 @@ impl Observer for Teller {
             self.roles.remove(node);
         }
         if let Event::Invoked { process, call, .. } = event {
-            self.keys.insert(*process, call.key.clone());
+            self.calls.insert(*process, (*call).clone());
         }
         self.names.on(event);
         self.about = About::of(event, self.reader, |process| {
-            self.keys.get(&process).cloned()
+            self.calls.get(&process).map(|call| call.key.clone())
         });
         self.state = self.portraits.on(event).and_then(|node| self.changed(node));
         match event {
             Event::Boot { node, boot: 1 } => self.tell(Story, stamp, format_args!("{node} starts")),
-            Event::Boot { node, boot } => self.tell(
-                Story,
-                stamp,
-                format_args!("{node} starts again, boot {boot}"),
-            ),
-            Event::Ready(node) => self.tell(Story, stamp, format_args!("{node} takes part")),
+            Event::Boot { node, boot } => {
+                self.tell(Story, stamp, format_args!("{node} restarts (boot {boot})"))
+            }
+            Event::Ready(node) => self.tell(Story, stamp, format_args!("{node} is ready")),
             Event::Killed(node) => self.tell(Story, stamp, format_args!("{node} is killed")),
             Event::PowerLost(node) => self.tell(Story, stamp, format_args!("{node} loses power")),
             Event::Halted { node, reason, .. } => {
                 self.tell(Story, stamp, format_args!("{node} halts: {reason}"))
             }
             Event::Noted { node, text } => {
-                self.tell(Story, stamp, format_args!("{node} notes: {text}"));
+                self.tell(Story, stamp, format_args!("{node} logs: {text}"));
             }
             Event::Paused(node) => self.tell(Story, stamp, format_args!("{node} is paused")),
-            Event::Resumed(node) => self.tell(Story, stamp, format_args!("{node} goes on")),
+            Event::Resumed(node) => self.tell(Story, stamp, format_args!("{node} is resumed")),
             Event::Session {
                 node,
                 peer,
                 session,
                 begins,
             } => {
-                let what = if *begins { "begins" } else { "is over" };
+                let change = if *begins { "established" } else { "closed" };
                 self.tell(
                     Story,
                     stamp,
-                    format_args!("{node} hears: session {session} with {peer} {what}"),
+                    format_args!("{node}: link session {session} with {peer} is {change}"),
                 );
             }
             Event::DiskFailed { node, what, error } => {
@@ -251,21 +261,27 @@ impl Observer for Teller {
                 self.tell(
                     Story,
                     stamp,
-                    format_args!("a {what} of {node} fails: {error}"),
+                    format_args!("disk error at {node}: {what} fails: {error}"),
                 );
             }
             Event::Contacts(contacts) => self.tell(
                 Wire,
                 stamp,
-                format_args!("replicas can talk to so many others: {contacts:?}"),
+                format_args!("reachable peers per replica: {contacts:?}"),
             ),
             Event::Lull => self.tell(
                 Story,
                 stamp,
-                format_args!("the core has been well for long"),
+                format_args!("an observation period for leader stability begins"),
             ),
             Event::Fault { kind, detail } => {
-                self.tell(Story, stamp, format_args!("{detail} {kind}"))
+                let stage = match *kind {
+                    "happens" => "is injected",
+                    "waits" => "is armed",
+                    "never came" => "was never triggered",
+                    stage => stage,
+                };
+                self.tell(Story, stamp, format_args!("{detail} {stage}"));
             }
             Event::Effect {
                 node,
@@ -289,7 +305,7 @@ impl Observer for Teller {
                 self.tell(
                     Story,
                     stamp,
-                    format_args!("{node} executes {request} at {slot}.{index}"),
+                    format_args!("{node} executes {request} at log position {slot}.{index}"),
                 );
             }
             Event::Fact { node, fact } => {
@@ -309,40 +325,45 @@ impl Observer for Teller {
             } => self.tell(
                 Story,
                 stamp,
-                format_args!("{client} asks as {process}: {}", asked(call)),
+                format_args!("{client} invokes {} as process {process}", asked(call)),
             ),
             Event::Returned {
                 process,
                 outcome,
                 client,
-            } => self.tell(
-                Story,
-                stamp,
-                format_args!("{client} hears as {process}: {}", heard(outcome)),
-            ),
+            } => {
+                let outcome = self.outcome_text(*process, outcome);
+                self.tell(
+                    Story,
+                    stamp,
+                    format_args!("{client} (process {process}): {outcome}"),
+                );
+            }
             Event::Learned {
                 process,
                 outcome,
                 client,
-            } => self.tell(
-                Story,
-                stamp,
-                format_args!("{client} hears late as {process}: {}", heard(outcome)),
-            ),
+            } => {
+                let outcome = self.outcome_text(*process, outcome);
+                self.tell(
+                    Story,
+                    stamp,
+                    format_args!("{client} (process {process}): late reply, {outcome}"),
+                );
+            }
             Event::Reread {
                 client,
                 call,
                 since,
                 outcome,
-                ..
+                process,
             } => self.tell(
                 Story,
                 stamp,
                 format_args!(
-                    "{client} hears another answer to its {} of #{}: {}",
-                    asked(call),
+                    "{client} (process {process}): second reply to the read at #{}, {}",
                     since.number,
-                    heard(outcome)
+                    completion(&asked(call), outcome)
                 ),
             ),
             Event::Answered {
@@ -355,21 +376,28 @@ impl Observer for Teller {
                 self.tell(
                     Wire,
                     stamp,
-                    format_args!("{client} is answered {request}: {}", heard(outcome)),
+                    format_args!(
+                        "{client} handles a reply: {}",
+                        completion(&request, outcome)
+                    ),
                 );
             }
             Event::SessionGone { client, session } => self.tell(
                 Story,
                 stamp,
-                format_args!("{client} hears that its session {session} is gone, for no reason"),
+                format_args!("{client} is told unexpectedly that its session {session} expired"),
             ),
             Event::Sent { from, to, bytes } => {
                 let message = self.names.message(*from, *to, bytes);
-                self.tell(Wire, stamp, format_args!("{from} sends {to} {message}"));
+                self.tell(Wire, stamp, format_args!("{from} sends to {to}: {message}"));
             }
             Event::Delivered { from, to, bytes } => {
                 let message = self.names.message(*from, *to, bytes);
-                self.tell(Wire, stamp, format_args!("{to} gets from {from} {message}"));
+                self.tell(
+                    Wire,
+                    stamp,
+                    format_args!("{to} receives from {from}: {message}"),
+                );
             }
             Event::Befell {
                 fate,
@@ -383,25 +411,29 @@ impl Observer for Teller {
                 self.tell(
                     Wire,
                     stamp,
-                    format_args!("{from} to {to} {message} {fate}: {why}"),
+                    format_args!("{from} to {to}: {message} {fate}: {why}"),
                 );
             }
             Event::Synced {
                 node,
                 file,
                 sectors,
-            } => self.tell(
-                Wire,
-                stamp,
-                format_args!("{node} has synced {} sectors of {file}", sectors.len()),
-            ),
+            } => {
+                let count = sectors.len();
+                let unit = if count == 1 { "sector" } else { "sectors" };
+                self.tell(
+                    Wire,
+                    stamp,
+                    format_args!("{node} persists {count} {unit} of {file}"),
+                );
+            }
             Event::NamesSynced { node, names } => {
                 let names: Vec<String> = names.iter().map(ToString::to_string).collect();
                 let names = names.join(" ");
                 self.tell(
                     Wire,
                     stamp,
-                    format_args!("{node} has synced its directory: {names}"),
+                    format_args!("{node} persists its directory: {names}"),
                 );
             }
         }
@@ -417,7 +449,7 @@ mod tests {
     use synod_builtin::primary_copy::PrimaryCopy;
 
     #[test]
-    fn facts_are_told_in_words_and_messages_lie_deeper() {
+    fn messages_need_a_higher_verbosity_than_instrumentation_events() {
         let mut teller = Teller::new(None);
         let stamp = Stamp {
             time: Instant(1_500_000),
@@ -442,7 +474,7 @@ mod tests {
         ] {
             assert_eq!(teller.on(stamp, &event), ControlFlow::Continue(()));
         }
-        let told: Vec<(Depth, String)> = teller
+        let actual: Vec<(Depth, String)> = teller
             .into_lines()
             .0
             .into_iter()
@@ -451,15 +483,15 @@ mod tests {
         let lines = [
             (
                 Depth::Story,
-                "0.001500 #7 r2 votes in slot 3 at 2.r1 for abcdef01",
+                "0.001500 #7 r2 accepts slot 3 at ballot 2.r1: value abcdef01",
             ),
-            (Depth::Wire, "0.001500 #7 r1 sends c2 3 bytes"),
+            (Depth::Wire, "0.001500 #7 r1 sends to c2: 3 bytes"),
         ];
-        assert_eq!(told, lines.map(|(depth, text)| (depth, text.to_owned())));
+        assert_eq!(actual, lines.map(|(depth, text)| (depth, text.to_owned())));
     }
 
     #[test]
-    fn who_leads_is_seen_in_the_messages_of_a_subject_that_does_not_tell() {
+    fn leadership_is_inferred_from_messages_without_instrumentation() {
         let mut teller = Teller::new(Some(&PrimaryCopy));
         let heartbeat = [&b"H"[..], &3_u64.to_le_bytes()].concat();
         let [from, to] = [1, 0].map(|node| Endpoint::Node(Node(node)));
@@ -471,10 +503,13 @@ mod tests {
             let bytes = &heartbeat;
             let _ = teller.on(stamp, &Event::Sent { from, to, bytes });
         }
-        let (tale, replicas) = teller.into_lines();
-        let leads = tale.iter().filter(|line| line.depth == Depth::Story);
+        let (lines, replicas) = teller.into_lines();
+        let leads = lines.iter().filter(|line| line.depth == Depth::Story);
         let leads: Vec<String> = leads.map(ToString::to_string).collect();
-        assert_eq!(leads, ["0.000000 #7 r2 leads at 3.r2"]);
-        assert!(replicas[1].contains("last led at 3.r2"), "{replicas:?}");
+        assert_eq!(leads, ["0.000000 #7 r2 becomes leader at ballot 3.r2"]);
+        assert!(
+            replicas[1].contains("last seen as leader at ballot 3.r2"),
+            "{replicas:?}"
+        );
     }
 }
