@@ -513,34 +513,4 @@ fn blank(plan: &Plan, failure: Option<Failure>) -> RunRecord {
 }
 
 #[cfg(test)]
-mod aimed;
-#[cfg(test)]
-mod branching;
-#[cfg(test)]
-mod chained;
-#[cfg(test)]
-mod commands;
-#[cfg(test)]
-mod declared;
-#[cfg(test)]
-mod expecting;
-#[cfg(test)]
-mod holding;
-#[cfg(test)]
-mod independence;
-#[cfg(test)]
-mod leaderless;
-#[cfg(test)]
-mod looked;
-#[cfg(test)]
-mod overridden;
-#[cfg(test)]
-mod past_budget;
-#[cfg(test)]
-mod recorded;
-#[cfg(test)]
-mod script_order;
-#[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod weighed;

@@ -662,4 +662,4 @@ impl Disk {
 }
 
 #[cfg(test)]
-mod promises;
+mod tests;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use synod_builtin::paxos::Synod;
 use synod_scenario::choices::Branch;
 
-use super::*;
+use crate::run::*;
 use crate::world::testing;
 
 /// A prime, so that copies do not keep step with anything.

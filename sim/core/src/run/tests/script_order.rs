@@ -4,8 +4,8 @@ use synod_check::trace::tale::{Depth, text_of};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use super::*;
 use crate::glossary::names;
+use crate::run::*;
 
 const AT_AND_HOLD: &str = r#"
 format = 1

@@ -18,7 +18,7 @@ use synod_scenario::fault::{
 use synod_scenario::plan::Distribution;
 use synod_scenario::value::Word;
 
-use super::*;
+use crate::run::*;
 use crate::world::tally::Effect;
 use crate::world::testing;
 

@@ -29,6 +29,22 @@ use crate::ping::Ping;
 use crate::world::clock::EPOCH;
 use crate::world::testing;
 
+mod beyond_fault_budget;
+mod chained_catch_up;
+mod check_coverage;
+mod commands_and_effects;
+mod declared_assumptions;
+mod expectations;
+mod failure_precedence;
+mod forks_and_branches;
+mod leaderless;
+mod overrides;
+mod recording_choices;
+mod replica_lag;
+mod script_order;
+mod stream_independence;
+mod targeted_faults;
+
 fn spec(plan: Plan) -> RunSpec {
     RunSpec::new(plan)
 }
@@ -623,7 +639,7 @@ fn a_panic_and_a_broken_contract_are_told_apart() {
         found.0 == "panic"
             && found.1 == "panic"
             && found.2.starts_with("index out of bounds (")
-            && found.2.contains("tests.rs:"),
+            && found.2.contains("tests/mod.rs:"),
         "{found:?}"
     );
     let found = verdict(testing::plan(3), &BREAKS);

@@ -8,7 +8,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use super::recorded::{Log, Recorded};
+use super::recording_choices::{Log, Recorded};
 use synod_adapter::catalog;
 use synod_adapter::ids::{Client, FaultNumber};
 use synod_adapter::process::ProbeLevel;

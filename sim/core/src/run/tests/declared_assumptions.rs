@@ -7,7 +7,7 @@ use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
 use synod_scenario::fault::{Fault, Who};
 
-use super::*;
+use crate::run::*;
 use crate::world::testing;
 
 /// The engine, so many times as slow to elect as the scenario says.

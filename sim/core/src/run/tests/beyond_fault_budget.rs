@@ -12,7 +12,7 @@ use synod_port::files::{DiskOk, FileName};
 use synod_scenario::fault::{Boundary, DamageBudget, Fault, Keep, Spots, Who};
 use synod_scenario::plan::Mix;
 
-use super::*;
+use crate::run::*;
 use crate::world::testing;
 
 /// The register of `abd`, but a replica that finds its copy damaged takes a new one, and says

@@ -8,8 +8,8 @@ use synod_port::files::FileName;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use super::*;
 use crate::glossary::names;
+use crate::run::*;
 
 /// r3 leads, and after the heal r1 alone hears it. One of the core has missed a part of the log by then.
 fn chain(laggard: &str) -> String {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Mutex;
 
-use super::recorded::{Log, Recorded};
+use super::recording_choices::{Log, Recorded};
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
@@ -22,7 +22,7 @@ use synod_scenario::choices::{CERTAIN, Choices, Matter, Topic};
 use synod_scenario::fault::{Fault, LinkFault, Who};
 use synod_scenario::plan::{Distribution, Network};
 
-use super::*;
+use crate::run::*;
 use crate::world::tally::Effect;
 use crate::world::testing;
 

@@ -6,8 +6,8 @@ use synod_reports::record::Verdict;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::{draw, entry_draws};
 
-use super::{RunSpec, run_counting};
 use crate::glossary::names;
+use crate::run::{RunSpec, run_counting};
 
 /// Runs a scenario, which must pass. `;` in `body` stands for a line break. Returns the number of
 /// effects of each entry that injects a fault, by its name without the line.

@@ -4,8 +4,8 @@ use synod_builtin::abd::Abd;
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use super::*;
 use crate::glossary::names;
+use crate::run::*;
 
 const HEAD: &str = r#"
 format = 1

@@ -6,8 +6,8 @@ use synod_linearizability::history::input::{Format, Model, read};
 use synod_scenario::load::parse;
 use synod_scenario::plan::draw::draw;
 
-use super::*;
 use crate::glossary::names;
+use crate::run::*;
 
 /// A deposed primary answers a read whose client has asked somebody else in the meantime, and been answered.
 const SECOND_ANSWER: &str = r#"

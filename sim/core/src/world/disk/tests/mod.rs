@@ -10,12 +10,12 @@ use synod_scenario::choices::{FaultAt, Seeded};
 
 use super::*;
 
-mod damage;
-mod death;
-mod kept;
-mod names;
-mod requests;
-mod sync;
+mod corruption;
+mod crashes;
+mod fsync;
+mod name_durability;
+mod operations;
+mod optional_guarantees;
 
 /// Answers with a script, and with zeros after it; remembers the ranges that were asked for.
 #[derive(Clone, Default)]

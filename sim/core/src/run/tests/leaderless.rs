@@ -4,8 +4,8 @@ use synod_builtin::abd::Abd;
 use synod_scenario::library::Library;
 use synod_scenario::plan::draw::draw;
 
-use super::*;
 use crate::glossary::names;
+use crate::run::*;
 
 fn passes(name: &str, seed: u64) {
     let library = Library::open(None, &names()).unwrap_or_else(|error| panic!("{error}"));

@@ -15,7 +15,7 @@ use synod_reports::summary::{Cost, FLOOR_RUNS};
 use synod_reports::tally::Tally;
 use synod_scenario::fault::{Fault, Who};
 
-use super::*;
+use crate::run::*;
 use crate::world::testing;
 
 /// The engine, behind a port that tells no fact, only that far more was chosen, only that its log is damaged,
