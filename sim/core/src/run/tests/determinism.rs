@@ -1,0 +1,94 @@
+//! Tests that a fault-free run passes, and that observers do not change a run.
+
+use super::*;
+
+#[test]
+fn a_run_passes_on_quiet_days() {
+    for replicas in [1, 3, 5] {
+        let outcome = run(&spec(testing::plan(replicas)));
+        let record = &outcome.record;
+        assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+        assert!(
+            record.client_operations >= 66 && record.audits >= 1,
+            "{record:?}"
+        );
+        assert!(outcome.history.is_none() && outcome.tale.is_empty());
+    }
+    let nobody = run(&RunSpec {
+        subject: "nobody".to_owned(),
+        ..spec(testing::plan(3))
+    })
+    .record;
+    assert_eq!(nobody.verdict.name(), "inconclusive");
+}
+
+#[test]
+fn the_same_digest_comes_out_however_a_run_is_watched() {
+    let mut digests = BTreeMap::new();
+    for seed in 0..6 {
+        let plain = run(&spec(testing::storm(seed))).record;
+        assert_eq!(plain, run(&spec(testing::storm(seed))).record);
+        let recorded = run(&RunSpec {
+            record: Recording::Everything,
+            ..spec(testing::storm(seed))
+        });
+        assert_eq!(plain, recorded.record);
+        let seen = recorded.spacetime.expect("it was recorded");
+        assert!(seen.rows().count() > 1_000);
+        let history = recorded.history.expect("it was recorded");
+        assert!(history.lines().count() > 100 && !recorded.tale.is_empty());
+        for probe in [ProbeLevel::Nothing, ProbeLevel::BugsOnly] {
+            let watched = run(&RunSpec {
+                probe,
+                ..spec(testing::storm(seed))
+            })
+            .record;
+            // Only memory, and what facts tell of, show how closely it was watched.
+            assert_eq!(plain.checks["progress"], watched.checks["progress"]);
+            let mut seen = RunRecord {
+                accounted_bytes: watched.accounted_bytes,
+                checks: watched.checks.clone(),
+                deliveries: watched.deliveries.clone(),
+                cells: watched.cells.clone(),
+                states: watched.states.clone(),
+                ..plain.clone()
+            };
+            seen.milestones.retain(|name, _| {
+                !["recovered-with-log", "torn-tail-cut"].contains(&name.as_str())
+            });
+            assert_eq!(seen, watched);
+        }
+        let judged = run_judged(&spec(testing::storm(seed)), &Synod, Counting::default()).record;
+        assert_eq!(plain.digest, judged.digest);
+        digests.insert(plain.digest, seed);
+    }
+    assert_eq!(digests.len(), 6, "seeds differ");
+}
+
+/// Watches everything and has nothing against it.
+#[derive(Clone, Default)]
+struct Counting(u64);
+
+impl Observer for Counting {
+    fn on(&mut self, stamp: Stamp, _: &Event<'_>) -> ControlFlow<()> {
+        assert_eq!(stamp.number, self.0, "events are numbered without gaps");
+        self.0 += 1;
+        ControlFlow::Continue(())
+    }
+}
+
+impl Judge for Counting {
+    type Auditor = ();
+
+    fn violation(&self) -> Option<Violation> {
+        None
+    }
+
+    fn auditor(&self, _: &[Sent]) -> Self::Auditor {}
+
+    fn close(&mut self, ready_core: &[Node]) -> Closing {
+        // None of a fork is.
+        assert!(ready_core.is_empty() || ready_core.len() == 3);
+        Closing::Passed
+    }
+}

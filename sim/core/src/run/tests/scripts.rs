@@ -1,0 +1,145 @@
+//! Tests of scripted faults, requests and expectations.
+
+use super::*;
+
+fn text(text: &str) -> Text {
+    Arc::from(text.as_bytes())
+}
+
+pub(super) fn scripted(verbs: Vec<Verb>) -> Plan {
+    let mut plan = testing::plan(3);
+    plan.workload.operations = 0;
+    plan.script = (1..)
+        .zip(verbs)
+        .map(|(line, verb)| PlanStep {
+            when: When::Next,
+            verb,
+            line,
+        })
+        .collect();
+    plan
+}
+
+fn expect(what: Expectation) -> Verb {
+    Verb::Expect {
+        what,
+        within: Some(Span::from_secs(3)),
+        throughout: None,
+    }
+}
+
+fn invoke(client: u16, action: Action, expect: Vec<Expected>) -> Verb {
+    Verb::Invoke {
+        client: Client(client),
+        call: Call {
+            key: text("x"),
+            action,
+        },
+        expect,
+        background: false,
+    }
+}
+
+/// The old primary is cut off with a client; the others choose a new value.
+fn stale_read(expected: Vec<Expected>) -> Plan {
+    let side = |who, client| Side {
+        replicas: vec![who],
+        clients: vec![Client(client)],
+    };
+    let cut = Fault::Partition(Partition::Groups(vec![
+        side(Who::Leader, 0),
+        side(Who::Others, 1),
+    ]));
+    scripted(vec![
+        expect(Expectation::Leader(Who::All)),
+        invoke(0, Action::Put(text("1")), vec![Expected::Ok]),
+        Verb::Inject {
+            number: FaultNumber(1),
+            fault: cut,
+            hold: None,
+        },
+        expect(Expectation::Leader(Who::Others)),
+        invoke(1, Action::Put(text("2")), vec![Expected::Ok]),
+        invoke(0, Action::Get, expected),
+        Verb::Heal(Healing::All),
+    ])
+}
+
+#[test]
+fn a_script_shows_the_stale_read() {
+    let found = verdict(
+        stale_read(vec![Expected::Timeout, Expected::Refused]),
+        &PrimaryCopy,
+    );
+    assert_eq!(
+        found,
+        (
+            "expectation",
+            "expectation".to_owned(),
+            "line 6: the operation of c1 ended as ok with \"1\"".to_owned()
+        )
+    );
+    let found = verdict(
+        stale_read(vec![Expected::Value(Some(text("1")))]),
+        &PrimaryCopy,
+    );
+    assert_eq!(found.0, "pass", "{}", found.2);
+}
+
+#[test]
+fn a_script_waits_kills_restarts_and_reads() {
+    let value = |is: &str| Expectation::Value {
+        key: text("x"),
+        is: Some(text(is)),
+    };
+    let who = Who::Nodes(vec![Node(2)]);
+    let plan = |last: &str| {
+        scripted(vec![
+            expect(Expectation::Ready(Who::All)),
+            expect(Expectation::Leader(Who::Nodes(vec![Node(0)]))),
+            expect(Expectation::NoLeader(Who::Nodes(vec![Node(1), Node(2)]))),
+            invoke(0, Action::Put(text("1")), vec![Expected::Ok]),
+            invoke(
+                0,
+                Action::Cas {
+                    expected: None,
+                    new: text("2"),
+                },
+                vec![Expected::Mismatch],
+            ),
+            Verb::Inject {
+                number: FaultNumber(2),
+                fault: Fault::Kill {
+                    who: who.clone(),
+                    boundary: Boundary::InStep,
+                },
+                hold: None,
+            },
+            Verb::Sleep(Span::from_millis(50)),
+            Verb::Restart(who.clone()),
+            expect(Expectation::Ready(who.clone())),
+            Verb::Inject {
+                number: FaultNumber(3),
+                fault: Fault::Pause(who.clone()),
+                hold: None,
+            },
+            Verb::Resume(who.clone()),
+            Verb::Expect {
+                what: value("1"),
+                within: None,
+                throughout: Some(Span::from_millis(200)),
+            },
+            expect(value(last)),
+        ])
+    };
+    let found = verdict(plan("1"), &PrimaryCopy);
+    assert_eq!(found.0, "pass", "{}", found.2);
+    let found = verdict(plan("2"), &PrimaryCopy);
+    assert_eq!(
+        (found.0, &*found.2),
+        (
+            "expectation",
+            "line 13: expected \"x\" to be \"2\" within 3s; it is \"1\""
+        )
+    );
+}
