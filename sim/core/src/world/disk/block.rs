@@ -1,10 +1,11 @@
-//! What one sector holds. Blocks are shared between the visible content, the media's old content,
-//! snapshots of syncs and copies of the whole disk; a write makes a new block and never changes a
-//! shared one.
+//! The content of one sector.
+//!
+//! Contents are immutable, and are shared between the visible state, the durable state, in-flight
+//! fsyncs and clones of the disk.
 
 use std::rc::Rc;
 
-/// Bytes of a sector: what reaches the media whole or not at all.
+/// The size of a sector in bytes. A sector becomes durable atomically.
 pub const SECTOR: usize = 512;
 
 /// [`SECTOR`], for arithmetic with offsets.
@@ -13,38 +14,34 @@ pub(super) const SECTOR_BYTES: u64 = SECTOR as u64;
 /// A sector of zeros.
 pub(super) static ZEROS: [u8; SECTOR] = [0; SECTOR];
 
-/// Names one place that was damaged on one disk; never reused on it.
+/// Identifies one injected corruption. Never reused on the same disk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct FlawId(pub u32);
 
-/// Damage that the simulator did to a block. It travels with the content: a block that is only
-/// partly overwritten stays flawed.
+/// Marks a sector's content as corrupted. Overwriting only part of the sector keeps the mark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Flaw {
-    /// Which.
     pub id: FlawId,
-    /// Reads fail, until the whole sector is written.
+    /// Whether reads fail until the whole sector is overwritten.
     pub unreadable: bool,
 }
 
 /// The content of a sector that is not sparse.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Block {
-    /// What is read.
     pub bytes: [u8; SECTOR],
-    /// What the simulator did to it.
+    /// The injected corruption, if any.
     pub flaw: Option<Flaw>,
 }
 
-/// A sector: a block, or nothing for zeros.
+/// A sector's content. `None` is a sparse sector, which reads as zeros.
 pub(super) type Sector = Option<Rc<Block>>;
 
-/// The bytes of a sector.
 pub(super) fn bytes_of(sector: &Sector) -> &[u8; SECTOR] {
     sector.as_ref().map_or(&ZEROS, |block| &block.bytes)
 }
 
-/// A whole, sound sector.
+/// Returns an uncorrupted sector with these bytes.
 pub(super) fn whole(bytes: &[u8; SECTOR]) -> Sector {
     if *bytes == ZEROS {
         None
@@ -56,7 +53,7 @@ pub(super) fn whole(bytes: &[u8; SECTOR]) -> Sector {
     }
 }
 
-/// The sector with some of its bytes replaced.
+/// Returns a copy of `old` with `bytes` written at offset `within`.
 pub(super) fn patched(old: &Sector, within: usize, bytes: &[u8]) -> Sector {
     let mut block = old.as_deref().cloned().unwrap_or(Block {
         bytes: ZEROS,

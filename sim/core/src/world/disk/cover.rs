@@ -1,5 +1,4 @@
-//! What a sync covers: the versions that were visible when it was submitted, and of those what
-//! other syncs have not settled meanwhile.
+//! The set of changes that an in-flight fsync will make durable.
 
 use std::num::NonZeroU64;
 
@@ -8,10 +7,10 @@ use synod_scenario::choices::loose::Part;
 
 use super::block::{SECTOR_BYTES, Sector, sectors_in};
 
-/// Numbers the changes of a disk's content.
+/// A version number. Each change to a file's content gets the disk's next number.
 pub(super) type Stamp = NonZeroU64;
 
-/// A sector as a sync covers it.
+/// The version of a sector that an fsync will write.
 #[derive(Clone, Debug)]
 pub(super) struct Covered {
     pub sector: u32,
@@ -19,19 +18,20 @@ pub(super) struct Covered {
     pub content: Sector,
 }
 
-/// What a sync covers: what was complete when it was submitted.
+/// The changes that had completed when an fsync was submitted, minus those that other fsyncs have
+/// since written or failed to write.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Cover {
-    /// In order of the sector.
+    /// Sorted by sector index.
     pub sectors: SmallVec<[Covered; 4]>,
-    /// The length, if it had changed.
+    /// The new length and its version, if the length had changed.
     pub length: Option<(u64, Stamp)>,
 }
 
 impl Cover {
-    /// Another sync succeeded: covers no more what is on the media already, as it was or newer.
+    /// Removes the changes for which another fsync has made the same or a newer version durable.
     pub fn supersede(&mut self, durable: &Self) {
-        self.retain(durable, |ours, theirs| ours > theirs);
+        self.retain(durable, |own, other| own > other);
         if let Some((length, cut)) = durable.length {
             self.sectors.retain(|covered| {
                 u64::from(covered.sector) < sectors_in(length) || covered.stamp > cut
@@ -40,14 +40,16 @@ impl Cover {
         }
     }
 
-    /// Another sync failed: covers no more what that one covered too.
+    /// Removes the versions that another fsync failed to write.
     pub fn give_up(&mut self, failed: &Self) {
-        self.retain(failed, |ours, theirs| ours != theirs);
+        self.retain(failed, |own, other| own != other);
         self.length.take_if(|length| failed.length == Some(*length));
     }
 
-    /// The part for which `lands` says so, the length first, and the rest. Where a change of the
-    /// length does not land, neither does what the old one, which the media has, does not reach.
+    /// Splits the set into the changes for which `lands` returns true, and the rest.
+    ///
+    /// The length is decided first. If a new length is not selected, then neither is any sector
+    /// that ends beyond the durable length `media_length`.
     pub fn split(self, media_length: u64, mut lands: impl FnMut(Part) -> bool) -> (Self, Self) {
         let (mut landed, mut rest) = (Self::default(), Self::default());
         let length_lands = self.length.is_some() && lands(Part::Length);
@@ -73,7 +75,7 @@ impl Cover {
         (landed, rest)
     }
 
-    /// What it covers.
+    /// Returns the length change, if any, and then the sectors.
     pub fn parts(&self) -> impl Iterator<Item = Part> {
         let sectors = self.sectors.iter();
         let length = self.length.map(|_| Part::Length);
@@ -82,13 +84,12 @@ impl Cover {
             .chain(sectors.map(|covered| Part::Sector(covered.sector)))
     }
 
-    /// Whether it covers nothing.
     pub fn is_empty(&self) -> bool {
         self.sectors.is_empty() && self.length.is_none()
     }
 
-    /// Keeps the sectors that the other does not cover, and of those that it covers the ones whose
-    /// stamps say so.
+    /// Keeps each sector that `other` lacks, and each shared sector for which `keeps` returns true
+    /// given this set's version and the other set's version.
     fn retain(&mut self, other: &Self, keeps: impl Fn(Stamp, Stamp) -> bool) {
         let mut others = other.sectors.iter().peekable();
         self.sectors.retain(|covered| {

@@ -1,4 +1,4 @@
-//! Damage to what was synced: how, what is asked for, and what was hit.
+//! Types that request and describe the corruption of synced data.
 
 use std::fmt::{self, Formatter};
 
@@ -7,68 +7,69 @@ use synod_scenario::fault::Spots;
 
 use super::block::FlawId;
 
-/// What is to be damaged.
+/// A request to corrupt sectors.
 #[derive(Clone, Copy, Debug)]
 pub struct Rot<'a> {
-    /// Which sectors, if there are as many.
+    /// The files to corrupt, and the maximum number of sectors.
     pub spots: &'a Spots,
-    /// One of these is drawn for each sector; [`Damage::ROT`] is plain bit rot.
+    /// The kinds from which each sector's corruption is drawn, such as [`Damage::ROT`].
     pub kinds: &'a [Damage],
 }
 
-/// How a sector is damaged.
+/// The ways in which a sector can be corrupted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Damage {
-    /// One bit is wrong.
+    /// One bit is flipped.
     Bit,
-    /// One byte is wrong.
+    /// One byte is changed.
     Byte,
-    /// Every byte is noise.
+    /// Every byte is random.
     Noise,
     /// Every byte is zero.
     Zeroed,
-    /// It holds what another sector of the disk holds or should hold: a misdirected write.
+    /// The sector was overwritten with data that belongs to another sector.
     Misdirected,
-    /// It holds nothing, as before it was written: that write was misdirected, and what is behind it says
-    /// so.
+    /// The sector's first write was misdirected, so it still holds zeros. Later data in the file
+    /// makes the hole detectable.
     Unwritten,
-    /// It holds what it held before it was written last: that write was misdirected, and nothing says so.
+    /// The sector's last write was misdirected, so it holds its previous content. This is
+    /// undetectable.
     Outdated,
-    /// It cannot be read: a latent sector error.
+    /// Reads of the sector fail: a latent sector error.
     Unreadable,
 }
 
 impl Damage {
-    /// Bit rot: what readers are not told of.
+    /// The kinds of bit rot. Reads succeed and return wrong data.
     pub const ROT: [Self; 4] = [Self::Bit, Self::Byte, Self::Noise, Self::Zeroed];
-    /// Bit rot that a checksum reveals wherever it strikes. Zeros may look like a torn tail.
+    /// The kinds of bit rot that a checksum always detects. Zeros can look like a torn tail.
     pub const REVEALED: [Self; 3] = [Self::Bit, Self::Byte, Self::Noise];
 }
 
-/// A sector that was damaged.
+/// One injected corruption.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Hit {
-    /// Asked for by [`Disk::flaws`](super::Disk::flaws).
+    /// The id that [`Disk::flaws`](super::Disk::flaws) returns while the corruption persists.
     pub flaw: FlawId,
-    /// Where.
+    /// The corrupted file.
     pub file: FileName,
-    /// Where in it.
+    /// The index of the sector within the file.
     pub sector: u32,
-    /// How.
+    /// The kind of corruption.
     pub damage: Damage,
 }
 
 impl fmt::Display for Hit {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let what = match self.damage {
-            Damage::Bit => "has a wrong bit",
+        let effect = match self.damage {
+            Damage::Bit => "has a flipped bit",
             Damage::Byte => "has a wrong byte",
-            Damage::Noise => "is noise",
+            Damage::Noise => "holds random bytes",
             Damage::Zeroed => "is all zeros",
-            Damage::Misdirected => "holds what belongs elsewhere",
-            Damage::Unwritten | Damage::Outdated => "lacks its last write",
+            Damage::Misdirected => "holds the data of another sector",
+            Damage::Unwritten | Damage::Outdated => "lost its last write",
             Damage::Unreadable => "cannot be read",
         };
-        write!(f, "sector {} of {} {what}", self.sector, self.file)
+        write!(f, "sector {} of {} {effect}", self.sector, self.file)
     }
 }

@@ -1,5 +1,5 @@
-//! The one directory: names as they are seen, names on the media, and the operations between the
-//! two that no directory sync covers yet.
+//! The disk's only directory: visible names, durable names, and the unsynced name operations
+//! (creations, renames and removals) that separate them.
 
 use synod_port::files::FileName;
 use synod_scenario::choices::loose::{Loose, Part};
@@ -7,11 +7,11 @@ use synod_scenario::choices::{Choices, Label};
 
 use super::survival::{Kept, Survival};
 
-/// A file, whatever its name.
+/// Identifies a file independently of its name, like an inode number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct FileId(pub u32);
 
-/// Names and their files, in name order. A file has one name at most.
+/// A map from names to files, sorted by name. A file has at most one name.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Names(Vec<(FileName, FileId)>);
 
@@ -41,14 +41,14 @@ impl Names {
         }
     }
 
-    /// Takes the name away, if it is this file's.
+    /// Removes `name` if it refers to `file`. Returns whether it did.
     fn unset(&mut self, name: FileName, file: FileId) -> bool {
         let at = self.0.iter().position(|entry| *entry == (name, file));
         at.map(|at| self.0.remove(at)).is_some()
     }
 }
 
-/// What a name operation did.
+/// The kind of a name operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Change {
     Create,
@@ -66,49 +66,50 @@ impl Change {
     }
 }
 
-/// A completed name operation that is not known to be on the media.
+/// A completed name operation that may not be durable.
 #[derive(Clone, Copy, Debug)]
 struct Unsynced {
     number: u64,
     change: Change,
-    /// The name that the file has afterwards, or, after a removal, had before.
+    /// The file's new name or, for a removal, its old name.
     name: FileName,
     file: FileId,
 }
 
-/// What a power loss did to names.
+/// The effect of a power loss on the directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct NamesReport {
+    /// The number of name operations undone.
     pub lost: u32,
+    /// The number of names that refer to an earlier file again.
     pub returned: u32,
-    /// Those that are lost.
+    /// The name operations undone.
     pub undone: Vec<Loose>,
 }
 
-/// The directory.
+/// The visible and durable state of the directory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Directory {
     pub visible: Names,
     pub durable: Names,
     /// In order of completion.
     unsynced: Vec<Unsynced>,
-    /// Of the next name operation.
+    /// The sequence number of the next name operation.
     number: u64,
-    /// Changes reach the media in their order, and with a sync of their file.
+    /// Whether name operations become durable in order, and with an fsync of their file.
     pub journaled: bool,
-    /// The visible name that was looked up last: most operations are about the file of the one
-    /// before.
+    /// A cache of the latest lookup. Most operations use the same file as the previous operation.
     recent: Option<(FileName, FileId)>,
 }
 
 impl Directory {
-    /// Names a file that is durable from the start.
+    /// Adds a name that is already durable.
     pub fn format(&mut self, name: FileName, file: FileId) {
         self.visible.set(name, file);
         self.durable.set(name, file);
     }
 
-    /// The file that is seen under this name.
+    /// Returns the file with this visible name.
     pub fn find(&mut self, name: FileName) -> Option<FileId> {
         if self.recent.is_none_or(|recent| recent.0 != name) {
             self.recent = Some((name, self.visible.get(name)?));
@@ -116,7 +117,7 @@ impl Directory {
         self.recent.map(|recent| recent.1)
     }
 
-    /// The name under which this file is seen.
+    /// Returns the file's visible name.
     pub fn name_of(&self, file: FileId) -> Option<FileName> {
         match self.recent {
             Some((name, recent)) if recent == file => Some(name),
@@ -124,7 +125,7 @@ impl Directory {
         }
     }
 
-    /// Gives a new file its name, or a file another one.
+    /// Applies a name operation to the visible names, and records it as unsynced.
     pub fn change(&mut self, change: Change, name: FileName, file: FileId) {
         let operation = Unsynced {
             number: self.number,
@@ -138,12 +139,12 @@ impl Directory {
         self.unsynced.push(operation);
     }
 
-    /// What a directory sync that is submitted now covers.
+    /// Returns the sequence number below which a directory fsync submitted now covers operations.
     pub const fn cover(&self) -> u64 {
         self.number
     }
 
-    /// The directory sync with this cover succeeded.
+    /// Makes the operations with a sequence number below `cover` durable.
     pub fn synced(&mut self, cover: u64) {
         let end = self
             .unsynced
@@ -153,8 +154,8 @@ impl Directory {
         }
     }
 
-    /// A sync of this file succeeded that was submitted when a directory sync would have had this cover.
-    /// Says whether names became durable with it: a journal is written up to the file's last change.
+    /// Handles a successful fsync of `file`. If names are journaled, commits the journal up to the
+    /// file's last operation below `cover`. Returns whether any operation became durable.
     pub fn file_synced(&mut self, file: FileId, cover: u64) -> bool {
         if !self.journaled {
             return false;
@@ -167,12 +168,11 @@ impl Directory {
         last.is_some()
     }
 
-    /// The power is gone: any subset of the unsynced operations survives, each whole; of a journal, its
-    /// beginning.
+    /// Simulates a power loss: any subset of the unsynced operations survives, each atomically. If
+    /// names are journaled, a prefix survives.
     ///
-    /// An operation that would take a name from a file which nobody removed or replaced (because
-    /// the rename that moved that file away did not survive) does not survive either: it could not
-    /// have been done on the media before that rename.
+    /// An operation is also undone if it reuses the name of a file whose rename to another name
+    /// was undone. The device could not have applied the operation before that rename.
     pub fn lose_power(
         &mut self,
         kept: Kept<'_>,
@@ -182,13 +182,13 @@ impl Directory {
         let mut survival = Survival::of(kept, self.unsynced.len(), choices, label);
         let mut report = NamesReport::default();
         for operation in std::mem::take(&mut self.unsynced) {
-            let held = operation.change != Change::Remove
+            let name_is_taken = operation.change != Change::Remove
                 && self.durable.get(operation.name).is_some_and(|holder| {
                     holder != operation.file && self.visible.name_of(holder).is_some()
                 });
             let cut_off = self.journaled && report.lost > 0;
             let (file, part) = (operation.name, operation.change.part());
-            if survival.keeps((Some(file), part), choices, label) && !held && !cut_off {
+            if survival.keeps((Some(file), part), choices, label) && !name_is_taken && !cut_off {
                 apply(operation, &mut self.durable);
             } else {
                 report.lost += 1;
@@ -205,7 +205,7 @@ impl Directory {
         report
     }
 
-    /// The name of a file: the one that it has, or had last.
+    /// Returns the file's visible name, or else the last name that it had.
     pub fn known_as(&self, file: FileId) -> Option<FileName> {
         let last = || {
             let mut all = self.unsynced.iter().rev();
@@ -215,7 +215,7 @@ impl Directory {
         named.or_else(|| self.durable.name_of(file)).or_else(last)
     }
 
-    /// The name operations that no directory sync covers.
+    /// Returns the unsynced name operations.
     pub fn loose(&self) -> impl Iterator<Item = Loose> {
         self.unsynced.iter().map(|operation| Loose {
             file: operation.name,
@@ -223,7 +223,7 @@ impl Directory {
         })
     }
 
-    /// Every file that has or may again have a name.
+    /// Returns every file that has a name or could regain a name in a power loss.
     pub fn files(&self) -> impl Iterator<Item = FileId> {
         let named = self
             .visible
@@ -234,8 +234,8 @@ impl Directory {
     }
 }
 
-/// Does the operation to these names, which may lack operations before it: a rename takes the file
-/// from whatever name it has there.
+/// Applies `operation` to `names`. Earlier operations may be missing from `names`, so a rename
+/// moves the file from whichever name it has there.
 fn apply(operation: Unsynced, names: &mut Names) {
     match operation.change {
         Change::Create => names.set(operation.name, operation.file),

@@ -1,16 +1,20 @@
-//! A file: its bytes as they are read, and what of them is on the media.
+//! A simulated file: its visible content, and the difference to its durable content.
 //!
-//! Only one image is kept, the visible one. A sector whose visible content is not known to be on
-//! the media has an entry in a short list with what the media holds instead, so that a write, a
-//! sync and a power loss cost by the sectors that are unsynced, not by the file. An entry that is
-//! *due* is covered by the next sync. One that is not due is either left behind by a failed sync
-//! (it reads as new, counts as clean, and is not on the media; Rebello et al., ATC '20; where the
-//! page cache drops such a sector instead, it has no entry any more, and reads as old) or lies
-//! beyond the end, cut off by a truncation: the media still holds it until a sync covers the new
-//! length.
+//! Only the visible content is stored in full. Each sector that may differ on the device has an
+//! entry with its durable content. The cost of a write, an fsync or a power loss is therefore
+//! proportional to the number of unsynced sectors, not to the file size.
 //!
-//! A sync covers the versions that were visible when it was submitted. Stamps, one for each change
-//! on the disk, tell versions apart.
+//! An entry is in one of three states:
+//!
+//! - *Dirty*: the next fsync covers the sector.
+//! - *Stranded* by a failed fsync: the sector reads as new and counts as clean, but is not durable
+//!   (Rebello et al., ATC '20). If the page cache evicts it, the entry is removed and the sector
+//!   reads as old.
+//! - *Truncated*: the sector lies beyond the visible length. The device keeps it until an fsync
+//!   covers the new length.
+//!
+//! An fsync covers the versions that were visible when it was submitted. Each change to the disk
+//! has its own version number, a [`Stamp`].
 
 use std::cell::OnceCell;
 use std::rc::Rc;
@@ -28,44 +32,44 @@ use super::cover::{Cover, Covered, Stamp};
 use super::report::PowerReport;
 use super::survival::{Kept, Survival};
 
-/// A sector whose visible content is not known to be on the media.
+/// A sector whose visible content may not be durable.
 #[derive(Clone, Debug)]
 struct Unsynced {
     sector: u32,
-    /// What the media holds.
+    /// The durable content.
     media: Sector,
-    /// The last change of the visible content, if the next sync covers it.
+    /// The version of the visible content if the sector is dirty, and otherwise `None`.
     due: Option<Stamp>,
 }
 
-/// A file.
+/// A file's visible and durable state.
 #[derive(Clone, Debug, Default)]
 pub(super) struct File {
-    /// What is read; shorter than the length where nothing was written, and never longer. Bytes
-    /// beyond the length are zero.
+    /// The visible content, up to the last written sector. No sector starts beyond `length`, and
+    /// bytes beyond `length` are zero.
     sectors: Vec<Sector>,
     length: u64,
     media_length: u64,
-    /// The last change of the length, if the next sync covers it.
+    /// The version of the visible length, if the next fsync covers the length.
     length_due: Option<Stamp>,
-    /// In order of the sector.
+    /// Sorted by sector index.
     unsynced: Vec<Unsynced>,
-    /// Sectors that came to the media last, by a sync or by surviving a power loss.
+    /// The sectors that the latest fsync wrote, plus those that have since survived a power loss.
     newest: SmallVec<[u32; 4]>,
-    /// All visible bytes, once somebody has read them and until the file changes. Boots read whole
-    /// files, those of audits the same files over and over.
+    /// A cache of the whole visible content, cleared by any change. Recovery reads whole files, and
+    /// audits recover from the same files many times.
     image: OnceCell<Bytes>,
 }
 
 impl File {
-    /// The file, to be changed.
+    /// Returns an unshared file for modification, with its read cache cleared.
     pub fn changing(file: &mut Rc<Self>) -> &mut Self {
         let file = Rc::make_mut(file);
         file.image.take();
         file
     }
 
-    /// A file whose content is on the media.
+    /// Creates a file whose content is durable.
     pub fn durable(content: &[u8]) -> Self {
         let mut file = Self::default();
         file.write(0, content, Stamp::MIN, || true);
@@ -74,8 +78,8 @@ impl File {
         file
     }
 
-    /// Whether a sector came to the media last, by a sync or by surviving a power loss: before that,
-    /// a power loss could have left any part of what came with it.
+    /// Whether a sector is among those that became durable last. An earlier power loss could have
+    /// left any subset of those sectors.
     pub fn is_newest(&self, sector: u32) -> bool {
         self.newest.contains(&sector)
     }
@@ -85,22 +89,22 @@ impl File {
         self.length
     }
 
-    /// How many sectors there are up to the last that was ever written.
+    /// The number of sectors up to and including the last written sector.
     pub const fn written(&self) -> u64 {
         self.sectors.len() as u64
     }
 
-    /// The length on the media.
+    /// The durable length in bytes.
     pub const fn media_length(&self) -> u64 {
         self.media_length
     }
 
-    /// Whether a power loss may change it.
+    /// Whether a power loss could change the file.
     pub const fn is_unsynced(&self) -> bool {
         !self.unsynced.is_empty() || self.length_due.is_some() || self.length != self.media_length
     }
 
-    /// The blocks that are held in memory, roughly.
+    /// The approximate number of sector buffers that the file holds in memory.
     pub fn blocks(&self) -> usize {
         self.sectors.iter().flatten().count()
             + self
@@ -110,8 +114,8 @@ impl File {
                 .count()
     }
 
-    /// Up to `length` visible bytes from `offset`, or nothing when the device cannot read one of
-    /// the sectors.
+    /// Returns up to `length` visible bytes from `offset`, or `None` if any of their sectors is
+    /// unreadable.
     pub fn read(&self, offset: u64, length: u64) -> Option<Bytes> {
         let size = self.length.saturating_sub(offset).min(length);
         if size < self.length {
@@ -127,12 +131,12 @@ impl File {
     fn copied(&self, offset: u64, size: u64) -> Option<Bytes> {
         let length = usize::try_from(size).expect("a file fits in memory");
         let mut bytes: Bytes = std::iter::repeat_n(0, length).collect();
-        let buffer = Arc::get_mut(&mut bytes).expect("nobody else has it yet");
-        // Behind the sectors that are held there are zeros alone, and they are there already.
+        let buffer = Arc::get_mut(&mut bytes).expect("a new buffer is unshared");
+        // The buffer is already zeroed, so only the stored sectors need copying.
         let held = (self.sectors.len() as u64 * SECTOR_BYTES)
             .saturating_sub(offset)
             .min(size);
-        let held = usize::try_from(held).expect("it is at most the size");
+        let held = usize::try_from(held).expect("the count is at most `size`");
         let mut at = 0;
         while at < held {
             let (sector, within) = place(offset + at as u64);
@@ -148,8 +152,8 @@ impl File {
         Some(bytes)
     }
 
-    /// Writes those sectors of `data` for which `lands` says so, in order, and says how many did.
-    /// The length grows to the end of the last one.
+    /// Writes the sectors of `data` for which `lands` returns true, in order, and returns their
+    /// number. The file grows to the end of the last written sector's data.
     pub fn write(
         &mut self,
         offset: u64,
@@ -184,8 +188,7 @@ impl File {
         landed
     }
 
-    /// Whether a write would have to read a sector that cannot be read, because it covers only a
-    /// part of it.
+    /// Whether a write covers only part of an unreadable sector, and so would have to read it.
     pub fn obstructs(&self, offset: u64, size: usize) -> bool {
         let end = offset + size as u64;
         [offset, end].iter().any(|edge| {
@@ -194,7 +197,7 @@ impl File {
         })
     }
 
-    /// Sets the length. What is beyond is dropped; growing fills with zeros.
+    /// Sets the visible length. Shrinking discards data, and growing appends zeros.
     pub fn truncate(&mut self, length: u64, stamp: Stamp) {
         self.grow(length, stamp);
         if length < self.length {
@@ -211,7 +214,7 @@ impl File {
         self.length_due = Some(stamp);
     }
 
-    /// What a sync that is submitted now covers.
+    /// Returns the changes that an fsync submitted now would cover.
     pub fn cover(&self) -> Cover {
         let covered = |entry: &Unsynced| {
             let content = self
@@ -231,7 +234,7 @@ impl File {
         }
     }
 
-    /// The sync of this cover succeeded: it is on the media now.
+    /// Makes the changes in `cover` durable.
     pub fn synced(&mut self, cover: &Cover) {
         if let Some((length, stamp)) = cover.length {
             if length < self.media_length {
@@ -260,8 +263,9 @@ impl File {
         });
     }
 
-    /// The sync of this cover failed, and this did not land: unless it has changed since, it counts
-    /// as clean, and reads as old where `drops` says so, and as new otherwise. Says how many sectors.
+    /// Marks the changes in `cover` as clean without making them durable, unless they have been
+    /// overwritten since. A sector reverts to its old content if `drops` returns true for it.
+    /// Returns the number of sectors marked clean.
     pub fn sync_failed(&mut self, cover: &Cover, mut drops: impl FnMut(u32) -> bool) -> u32 {
         if let Some((_, stamp)) = cover.length {
             self.length_due.take_if(|due| *due == stamp);
@@ -287,13 +291,13 @@ impl File {
         stranded
     }
 
-    /// The page cache drops a sector, which reads from now on as the media has it, unless it was cut
-    /// off there.
+    /// Evicts a stranded sector, so that reads return its durable content. Does nothing if that
+    /// would restore truncated bytes beyond the visible length.
     fn drop(&mut self, sector: u32) {
         let at = self
             .unsynced
             .binary_search_by_key(&sector, |entry| entry.sector)
-            .expect("what is dropped is not on the media");
+            .expect("a stranded sector has an entry");
         let (last, within) = place(self.length);
         let old = bytes_of(&self.unsynced[at].media);
         if sector != last || old[within..] == ZEROS[within..] {
@@ -302,9 +306,10 @@ impl File {
         }
     }
 
-    /// Forgets the entries of sectors that hold zeros both for readers and on the media. Only while
-    /// no sync of the file is under way, since the end of one takes a sector without an entry for
-    /// one that another sync has made durable.
+    /// Removes the entries of sectors that are sparse in both the visible and the durable state.
+    ///
+    /// No fsync of the file may be in flight: a completing fsync assumes that a sector without an
+    /// entry was made durable by another fsync.
     pub fn tidy(&mut self) {
         let sectors = &self.sectors;
         self.unsynced.retain(|entry| {
@@ -315,8 +320,8 @@ impl File {
         });
     }
 
-    /// The power goes while blocks of so many sectors are written: of each that has something due, what
-    /// is on the media already may be lost. Says which sectors are.
+    /// Simulates a power loss while the device rewrites blocks of `block` sectors. With probability
+    /// 1/4, a block with a dirty sector loses its synced sectors. Returns the lost sectors.
     pub fn tear_blocks(
         &mut self,
         block: u32,
@@ -341,8 +346,8 @@ impl File {
         lost
     }
 
-    /// The power is gone: of what is due any subset survives, in blocks of so many sectors, everything
-    /// else is what the media held. Says what survived and is other than what the media held.
+    /// Simulates a power loss: a subset of the dirty sectors survives, in atomic groups of `block`
+    /// sectors, and all others revert. Returns the survivors that changed the durable content.
     pub fn lose_power(
         &mut self,
         (kept, name): (Kept<'_>, Option<FileName>),
@@ -369,8 +374,8 @@ impl File {
         let mut writes: SmallVec<[(Stamp, bool); 8]> = SmallVec::new();
         let mut survived: SmallVec<[(u32, Stamp); 8]> = SmallVec::new();
         for entry in std::mem::take(&mut self.unsynced) {
-            let thing = (name, Part::Sector(entry.sector));
-            let kept = entry.due.is_some() && survival.keeps(thing, choices, label);
+            let item = (name, Part::Sector(entry.sector));
+            let kept = entry.due.is_some() && survival.keeps(item, choices, label);
             let start = u64::from(entry.sector) * SECTOR_BYTES;
             let visible = self.sectors.get(entry.sector as usize).unwrap_or(&None);
             if start < self.length && bytes_of(visible) != bytes_of(&entry.media) {
@@ -415,8 +420,8 @@ impl File {
         }
     }
 
-    /// What a power loss may take or leave, once what is written up to `end` has landed: sectors that
-    /// hold something else on the media, and the length.
+    /// Returns the parts that a power loss may keep or lose: each dirty sector that differs from
+    /// its durable content, and a changed length. `end` is the end offset of the in-flight writes.
     pub fn loose(&self, end: u64) -> Vec<Part> {
         let differs = |entry: &&Unsynced| {
             let visible = self.sectors.get(entry.sector as usize).unwrap_or(&None);
@@ -429,7 +434,7 @@ impl File {
         parts
     }
 
-    /// The content of a sector on the media.
+    /// Returns the durable content of a sector.
     pub fn media(&self, sector: u32) -> &Sector {
         match self
             .unsynced
@@ -440,14 +445,14 @@ impl File {
         }
     }
 
-    /// How many bytes of a sector belong to the file, both as it is read and on the media.
+    /// Returns the number of a sector's bytes within both the visible and the durable length.
     pub fn extent(&self, sector: u32) -> usize {
         let length = self.length.min(self.media_length);
         let rest = length.saturating_sub(u64::from(sector) * SECTOR_BYTES);
-        usize::try_from(rest.min(SECTOR_BYTES)).expect("at most 512")
+        usize::try_from(rest.min(SECTOR_BYTES)).expect("the value is at most one sector")
     }
 
-    /// All bytes on the media.
+    /// Returns the durable content of the file.
     pub fn media_bytes(&self) -> Vec<u8> {
         let mut bytes =
             Vec::with_capacity(usize::try_from(self.media_length).expect("a file fits in memory"));
@@ -458,14 +463,14 @@ impl File {
         bytes
     }
 
-    /// Every sector on the media that is not sparse.
+    /// Returns the durable sectors that are not sparse.
     pub fn media_blocks(&self) -> impl Iterator<Item = (u32, &Sector)> {
         (0..count(self.media_length))
             .map(|sector| (sector, self.media(sector)))
             .filter(|(_, content)| content.is_some())
     }
 
-    /// The sectors that are on the media as they are read, sparse or not.
+    /// Returns the sectors whose visible content is durable, including sparse sectors.
     pub fn settled(&self) -> impl Iterator<Item = (u32, &Sector)> {
         let settled = |sector: &u32| {
             self.unsynced
@@ -476,17 +481,18 @@ impl File {
         settled.map(|sector| (sector, self.media(sector)))
     }
 
-    /// Replaces a settled sector, on the media and for readers.
+    /// Replaces both the visible and the durable content of a synced sector.
     pub fn damage(&mut self, sector: u32, content: Sector) {
         debug_assert!(
             self.unsynced
                 .binary_search_by_key(&sector, |entry| entry.sector)
                 .is_err(),
-            "only a settled sector is damaged"
+            "only a synced sector can be corrupted"
         );
         self.set(sector, content);
     }
 
+    /// Replaces a sector's visible content without marking it dirty. Returns the old content.
     fn set(&mut self, sector: u32, content: Sector) -> Sector {
         let index = sector as usize;
         if self.sectors.len() <= index {
@@ -496,6 +502,7 @@ impl File {
         std::mem::replace(&mut self.sectors[index], content)
     }
 
+    /// Replaces a sector's visible content and marks it dirty.
     fn put(&mut self, sector: u32, content: Sector, stamp: Stamp) {
         let written = self.sectors.len().max(sector as usize + 1);
         self.sectors.resize(written, None);
@@ -516,8 +523,8 @@ impl File {
         }
     }
 
-    /// Makes the file at least `length` bytes long. What a truncation cut off there is due as zeros
-    /// now.
+    /// Makes the file at least `length` bytes long. Truncated sectors in the new range become dirty
+    /// sectors of zeros.
     fn grow(&mut self, length: u64, stamp: Stamp) {
         if length > self.length {
             let (first, end) = (place(self.length).0, count(length));
@@ -535,8 +542,8 @@ impl File {
         }
     }
 
-    /// Drops the visible sectors from `first` on. The media keeps them until a sync covers the
-    /// length.
+    /// Discards the visible sectors from index `first` on. They stay durable until an fsync covers
+    /// the new length.
     fn drop_from(&mut self, first: u64) {
         let first = usize::try_from(first).expect("a file fits in memory");
         let from = self
@@ -560,7 +567,7 @@ impl File {
             .extend(entries.map(|entry| Unsynced { due: None, ..entry }));
     }
 
-    /// The media forgets what is beyond `length`.
+    /// Discards the durable content beyond `length`.
     fn cut_media(&mut self, length: u64) {
         let (last, within) = place(length);
         let from = self.unsynced.partition_point(|entry| entry.sector < last);
@@ -574,22 +581,22 @@ impl File {
     }
 }
 
-/// The writes of which one part is on the media and another is not.
+/// Counts the torn writes, given each dirty sector's version and whether the sector survived.
 fn torn(writes: &mut [(Stamp, bool)]) -> u32 {
     writes.sort_unstable();
-    let parted = writes
+    let torn = writes
         .chunk_by(|one, other| one.0 == other.0)
         .filter(|parts| parts.first().map(|part| part.1) != parts.last().map(|part| part.1));
-    u32::try_from(parted.count()).unwrap_or(u32::MAX)
+    u32::try_from(torn.count()).unwrap_or(u32::MAX)
 }
 
-/// The sector and the byte in it.
+/// Splits a byte offset into a sector index and an offset within the sector.
 fn place(offset: u64) -> (u32, usize) {
     let sector =
         u32::try_from(offset / SECTOR_BYTES).expect("the capacity bounds a file to 2^31 sectors");
     (
         sector,
-        usize::try_from(offset % SECTOR_BYTES).expect("below 512"),
+        usize::try_from(offset % SECTOR_BYTES).expect("the value is less than one sector"),
     )
 }
 

@@ -1,10 +1,10 @@
-//! Misdirected writes: a synced sector went to another place. Where it should be the media still
-//! holds what was there before, and where it went something is overwritten.
+//! Misdirected writes: the device writes a synced sector to the wrong place. The intended sector
+//! keeps its old content, and another sector is overwritten.
 //!
-//! The page cache hides it at first: readers see what was written until the same file has been
-//! synced again, with later writes. That is also when the damage is done here. A write that is
-//! misdirected and that nothing after it could reveal is a silent loss without any redundancy,
-//! which is out of the model; a death before the later sync leaves the write where it belongs.
+//! The page cache hides the fault at first, so the corruption is applied only when a later fsync
+//! of the same file makes newer writes durable. If the process dies before that, the write stays
+//! in its intended place. Without later data, no redundancy could reveal the lost write, which puts
+//! that case outside the fault model.
 
 use std::rc::Rc;
 
@@ -17,32 +17,32 @@ use super::cover::{Cover, Stamp};
 use super::damage::{Damage, Hit};
 use super::directory::FileId;
 
-/// Whether a write is to be misdirected.
+/// The progress of a misdirected-write fault.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Misdirection {
-    /// None is.
+    /// No such fault is active.
     #[default]
     Nothing,
-    /// One of the next that are synced, by this fault.
+    /// The given fault will misdirect a sector of an upcoming fsync.
     Armed(FaultNumber),
-    /// This one was, if the file is synced again.
+    /// The given fault has chosen a sector, and takes effect when the file is synced again.
     Hidden(FaultNumber, Hidden),
 }
 
-/// A synced sector that may have gone elsewhere.
+/// A synced sector that was chosen to be misdirected.
 #[derive(Clone, Debug)]
 pub(super) struct Hidden {
     file: FileId,
     sector: u32,
-    /// What the media held before.
+    /// The durable content before the write.
     old: Sector,
     new: Sector,
-    /// Changes after this one were made when it was synced already.
+    /// The disk's version when the sector was synced.
     since: Stamp,
 }
 
 impl Disk {
-    /// One of the next writes goes to another place by this fault, or, once more, none does.
+    /// Arms the fault `by` to misdirect one upcoming write, or disarms any such fault with `None`.
     pub fn set_misdirecting(&mut self, by: Option<FaultNumber>) {
         match (by, &self.misdirection) {
             (Some(fault), Misdirection::Nothing) => self.misdirection = Misdirection::Armed(fault),
@@ -51,7 +51,7 @@ impl Disk {
         }
     }
 
-    /// The fault by which a write is to be misdirected.
+    /// Returns the active misdirected-write fault.
     fn misdirecting(&self) -> Option<FaultNumber> {
         match self.misdirection {
             Misdirection::Nothing => None,
@@ -59,20 +59,20 @@ impl Disk {
         }
     }
 
-    /// Whether a write is to be misdirected, or was and may come to light.
+    /// Whether a misdirected-write fault is active and has not taken effect yet.
     #[cfg(test)]
     pub fn is_misdirecting(&self) -> bool {
         !matches!(self.misdirection, Misdirection::Nothing)
     }
 
-    /// The process has died: what was hidden went where it belongs.
+    /// Releases the chosen sector when the process dies. The fault stays armed.
     pub(super) fn forget_hidden(&mut self) {
         if let Misdirection::Hidden(fault, _) = self.misdirection {
             self.misdirection = Misdirection::Armed(fault);
         }
     }
 
-    /// Of what a sync is about to make durable, a sector that is to be misdirected.
+    /// If a fault is active, chooses a sector that this fsync changes as a candidate to misdirect.
     pub(super) fn to_hide(
         &self,
         file: FileId,
@@ -105,9 +105,10 @@ impl Disk {
         })
     }
 
-    /// A sync has made this durable: what an earlier sync of the file hid comes to light, or this
-    /// one hides something. Says what was hit: the place where the write should be, and the place
-    /// where it is.
+    /// Handles a successful fsync of `cover`. Either applies the misdirection chosen by an earlier
+    /// fsync of the file, or remembers the candidate `hide`.
+    ///
+    /// Returns the intended and the overwritten sector, or nothing if no corruption was applied.
     pub(super) fn misdirect(
         &mut self,
         file: FileId,
@@ -138,6 +139,8 @@ impl Disk {
         Vec::new()
     }
 
+    /// Corrupts the intended sector and a random other sector. Does nothing if the intended sector
+    /// has changed since, or no other sector would change.
     fn come_to_light(
         &mut self,
         hidden: &Hidden,
@@ -161,17 +164,17 @@ impl Disk {
         if places.is_empty() {
             return Vec::new();
         }
-        let struck =
+        let overwritten =
             places.swap_remove(choices.pick(Label::fault(Topic::Misdirect, by), places.len()));
         let is_hole = *bytes_of(&hidden.old) == ZEROS && !self.could_be_torn(&missed);
-        let lack = if is_hole {
+        let missed_damage = if is_hole {
             Damage::Unwritten
         } else {
             Damage::Outdated
         };
         [
-            (missed, &hidden.old, lack),
-            (struck, &hidden.new, Damage::Misdirected),
+            (missed, &hidden.old, missed_damage),
+            (overwritten, &hidden.new, Damage::Misdirected),
         ]
         .map(|(place, content, damage)| {
             let flaw = FlawId(self.flaws);

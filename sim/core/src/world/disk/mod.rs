@@ -1,18 +1,27 @@
-//! A node's simulated disk: files in one directory, what is seen of them, and what is on the media.
+//! A replica's simulated disk: one directory of files, each with a *visible* state (the page cache)
+//! and a *durable* state (the storage device).
 //!
-//! The promises are those of DESIGN: a sync covers the bytes and length of writes that were
-//! complete when it was submitted, and never names; a directory sync covers names; sectors are
-//! atomic and writes are not; a killed process leaves its completed writes visible and unsynced; a
-//! power loss keeps any subset of what is unsynced; of a failed sync any part reaches the media, and
-//! the rest reads as new or as old and never does. A subject may rely on more ([`Disks`]).
+//! # Fault model
 //!
-//! Mechanism only. When operations complete, and with what fate, is the world's decision; how a
-//! fault strikes is drawn here, through [`Choices`], and what it really did is reported. An
-//! operation on a file's content is about the file that had the name when the operation was
-//! *submitted*; everything else (names, room, content) is looked at when it *completes*.
+//! - An fsync covers the data and length of the writes that had completed when it was submitted.
+//!   Only a directory fsync covers creations, renames and removals.
+//! - A sector is written atomically. A write of several sectors can be torn.
+//! - After a process kill, completed writes stay visible but unsynced.
+//! - After a power loss, any subset of the unsynced changes survives.
+//! - After a failed fsync, any subset of the covered changes is durable. The others read as either
+//!   new or old data, and no later fsync covers them (Rebello et al., ATC '20).
 //!
-//! A copy of a disk is cheap: files are shared until one side changes them, and then their sectors
-//! are.
+//! A system under test can declare that it needs stronger guarantees; see [`Disks`].
+//!
+//! # Division of work
+//!
+//! The world decides when an operation completes and whether it fails. The disk draws the details
+//! of a fault from [`Choices`], and reports the effect that the fault had.
+//!
+//! An operation on a file's content resolves the file name when it is *submitted*. Everything else,
+//! including free space and the data read, is evaluated when the operation *completes*.
+//!
+//! Cloning a disk is cheap, because files and sectors are copy-on-write.
 
 mod block;
 mod cover;
@@ -55,15 +64,15 @@ struct UnderWay {
     /// The file that had the name when the operation was submitted.
     file: Option<FileId>,
     covers: Covers,
-    /// What a directory sync would have covered that was submitted with it.
+    /// The number of name operations that had completed when this operation was submitted.
     names: u64,
-    /// What of it lands when it fails, if that is told.
+    /// The parts that are applied if the operation fails. `None` draws them at random.
     lands: Option<Vec<Loose>>,
-    /// Its process was killed, and it lands later all the same.
+    /// Whether this write outlives its killed process and is applied later.
     is_detached: bool,
 }
 
-/// What a sync under way covers.
+/// The changes that an in-flight operation will make durable.
 #[derive(Clone, Debug)]
 enum Covers {
     Nothing,
@@ -71,36 +80,42 @@ enum Covers {
     Names(u64),
 }
 
-/// A node's disk.
+/// A replica's simulated disk.
 #[derive(Clone, Debug)]
 pub struct Disk {
-    /// By [`FileId`].
+    /// Indexed by [`FileId`].
     files: Vec<Option<Rc<File>>>,
     directory: Directory,
     /// In order of submission.
     under_way: Vec<UnderWay>,
+    /// The id of the next operation.
     ticket: u64,
+    /// The version of the latest change to any file's content.
     stamp: Stamp,
     capacity: u64,
-    /// A file takes room for its whole length; otherwise up to the last sector that was written.
+    /// If set, a file takes space for its whole length, and otherwise up to its last written
+    /// sector.
     reserves: bool,
     full: bool,
-    /// Sectors that it writes as one.
+    /// The number of sectors that the device rewrites together. A power loss can destroy synced
+    /// sectors that share such a block with an unsynced sector.
     block: u32,
-    /// Sectors that reach the media whole or not at all.
+    /// The number of aligned sectors that become durable atomically.
     atomic: u32,
+    /// The number of corruptions injected so far, which is also the next [`FlawId`].
     flaws: u32,
     misdirection: Misdirection,
-    /// What was synced last.
+    /// The file of the latest successful fsync.
     synced: Option<FileId>,
 }
 
-/// No disk is larger, so that sectors can be counted with 32 bits.
+/// The largest capacity in bytes. Sector indices then fit in 32 bits.
 const CAPACITY_MAX: u64 = 1 << 40;
 
 impl Disk {
-    /// A disk with these durable files that holds so many bytes, at most a tebibyte. Each file
-    /// takes a sector for its name, and all up to the last one that was ever written.
+    /// Creates a disk on which `files` are durable. `capacity` is in bytes, and is capped at 1 TiB.
+    ///
+    /// Each file takes one sector for its name, plus all sectors up to its last written sector.
     #[must_use]
     pub fn formatted(files: &[(FileName, Vec<u8>)], capacity: u64) -> Self {
         let mut disk = Self {
@@ -125,29 +140,30 @@ impl Disk {
         disk
     }
 
-    /// It writes so many bytes as one: whole sectors.
+    /// Sets the size of the blocks that the device rewrites together, a multiple of [`SECTOR`]. A
+    /// power loss can destroy synced data in a block that has unsynced changes.
     pub const fn write_in_blocks_of(&mut self, bytes: u32) {
         self.block = bytes / SECTOR as u32;
     }
 
-    /// It keeps what somebody relies on.
+    /// Provides the guarantees on atomic writes and journaled names that `disks` declares.
     pub fn keep(&mut self, disks: Disks) {
         self.atomic = (disks.atomic / SECTOR as u32).max(1);
         self.directory.journaled = disks.journaled;
     }
 
-    /// Growing a file takes room for all of it at once, as hosts do with `fallocate`, or it does not.
+    /// Sets whether growing a file allocates all its space at once, as `fallocate` does.
     pub const fn set_reserving(&mut self, reserves: bool) {
         self.reserves = reserves;
     }
 
-    /// Makes every operation that needs room fail, or ends that.
+    /// Sets whether every operation that needs more space fails with `NoSpace`.
     pub const fn set_full(&mut self, full: bool) {
         self.full = full;
     }
 
-    /// Bytes taken, as the capacity counts them. Names are never refused, and after a power loss
-    /// removed files may be back: that may be more than there is.
+    /// Returns the bytes in use. The result can exceed the capacity, because creating a file never
+    /// fails for lack of space, and a power loss can bring removed files back.
     #[must_use]
     pub fn used(&self) -> u64 {
         let files = self.directory.visible.iter();
@@ -156,8 +172,8 @@ impl Disk {
             .sum()
     }
 
-    /// Takes an operation. It does nothing before it completes, but a sync covers what is complete
-    /// now.
+    /// Starts an operation, which has no effect until [`complete`](Self::complete). An fsync covers
+    /// the changes that have completed by now.
     pub fn submit(&mut self, op: DiskOp) -> Ticket {
         let name = match &op {
             DiskOp::Length(file) | DiskOp::Sync(file) => Some(*file),
@@ -190,10 +206,11 @@ impl Disk {
         ticket
     }
 
-    /// Completes an operation under way, on this node; a write that fails does so by this fault.
+    /// Completes an in-flight operation. `by` identifies the replica, and the fault that causes a
+    /// failure.
     ///
     /// # Panics
-    /// When it is not under way.
+    /// If the operation is not in flight.
     pub fn complete(
         &mut self,
         ticket: Ticket,
@@ -205,13 +222,13 @@ impl Disk {
             .under_way
             .iter()
             .position(|operation| operation.ticket == ticket)
-            .expect("only an operation under way completes");
+            .expect("the operation is in flight");
         let operation = self.under_way.remove(at);
         let lands = operation.lands.as_deref();
         let lands = lands.map_or(Keep::Any.into(), Kept::Those);
         match (operation.op, operation.covers) {
             (DiskOp::Sync(name), Covers::File(cover)) => {
-                let file = operation.file.expect("a sync covers a file");
+                let file = operation.file.expect("an fsync with a sync set has a file");
                 let hide = if fate == Fate::Ok {
                     self.to_hide(file, &cover, choices, by.node)
                 } else {
@@ -253,7 +270,7 @@ impl Disk {
         }
     }
 
-    /// Does the operation.
+    /// Applies an operation for which no failure is injected.
     fn perform(
         &mut self,
         op: &DiskOp,
@@ -325,7 +342,7 @@ impl Disk {
         Ok(DiskOk::Done)
     }
 
-    /// Writes those sectors that land. Says how many did.
+    /// Writes the sectors for which `lands` returns true, and returns their number.
     fn write(
         &mut self,
         file: Option<FileId>,
@@ -346,7 +363,7 @@ impl Disk {
         }))
     }
 
-    /// Changes the content of a file.
+    /// Changes a file's content under a new version number.
     fn change<R>(&mut self, file: FileId, change: impl FnOnce(&mut File, Stamp) -> R) -> R {
         self.stamp = self
             .stamp
@@ -356,8 +373,8 @@ impl Disk {
         change(self.file_mut(file), stamp)
     }
 
-    /// A write that was refused for want of room has come as far as there was some, or less: others
-    /// write to a disk as well.
+    /// Applies a random prefix of a write that failed with `NoSpace`. The prefix can be shorter
+    /// than the free space, because a real disk has other writers.
     fn write_beginning(
         &mut self,
         op: &DiskOp,
@@ -376,13 +393,13 @@ impl Disk {
         let landing = choices.draw(label, sectors.min(fit + 1));
         let whole = (first + landing) / u64::from(self.atomic) * u64::from(self.atomic);
         let end = (whole * SECTOR_BYTES).saturating_sub(*offset);
-        let landing = &data[..usize::try_from(end).expect("it is in what is in memory")];
+        let landing = &data[..usize::try_from(end).expect("the prefix is no longer than the data")];
         self.change(file, |content, stamp| {
             content.write(*offset, landing, stamp, || true)
         });
     }
 
-    /// A write that fails lands as any subset of its sectors.
+    /// Fails a write with an I/O error, after applying a subset of its sectors.
     fn fail_write(
         &mut self,
         op: &DiskOp,
@@ -407,7 +424,7 @@ impl Disk {
         }
     }
 
-    /// A change of a name that fails has taken place, or it has not.
+    /// Fails a creation, rename or removal with an I/O error. The operation may still be applied.
     fn fail_naming(
         &mut self,
         op: DiskOp,
@@ -421,13 +438,13 @@ impl Disk {
         let label = Label::fault(Topic::WritePart, by);
         let mut survival = Survival::of(lands, 1, choices, label);
         if survival.keeps((Some(name), part), choices, label) {
-            // The answer is the same if it could not.
+            // The caller sees the same I/O error even if the operation is invalid.
             let _ = self.perform(&op, None, Covers::Nothing);
         }
         Completion::of(Err(DiskError::Io))
     }
 
-    /// Lands some sectors of a write, and says how many did and how many did not.
+    /// Applies a subset of a write's sectors. Returns the numbers of applied and dropped sectors.
     fn write_part(
         &mut self,
         op: &DiskOp,
@@ -449,15 +466,15 @@ impl Disk {
             Survival::of(kept, sectors as usize, choices, label).in_blocks_of(self.atomic);
         let mut sector = u32::try_from(*offset / SECTOR_BYTES).unwrap_or(u32::MAX);
         let lands = || {
-            let thing = (name, Part::Landing(sector));
+            let item = (name, Part::Landing(sector));
             sector = sector.saturating_add(1);
-            survival.keeps(thing, choices, label)
+            survival.keeps(item, choices, label)
         };
         let landed = self.write(file, *offset, data, lands).unwrap_or(0);
         (landed, sectors - landed)
     }
 
-    /// Of what a failed sync covers, the part that lands, and the rest.
+    /// Splits the changes that a failed fsync covers into those that become durable and the rest.
     fn land_part(
         &self,
         file: FileId,
@@ -467,8 +484,8 @@ impl Disk {
     ) -> (Cover, Cover) {
         choices.about(Matter::Fault(by));
         let label = Label::fault(Topic::SyncPart, by);
-        let things = cover.sectors.len() + usize::from(cover.length.is_some());
-        let mut survival = Survival::of(lands, things, choices, label).in_blocks_of(self.atomic);
+        let items = cover.sectors.len() + usize::from(cover.length.is_some());
+        let mut survival = Survival::of(lands, items, choices, label).in_blocks_of(self.atomic);
         let name = self.directory.known_as(file);
         let media_length = self.file(file).media_length();
         cover.split(media_length, |part| {
@@ -476,8 +493,8 @@ impl Disk {
         })
     }
 
-    /// Ends a sync of a file, for the part of its cover that lands and for the rest, and for what
-    /// other syncs under way cover.
+    /// Completes an fsync that made `landed` durable and failed for `rest`, and removes both from
+    /// the other in-flight fsyncs of the file.
     fn end_sync(
         &mut self,
         name: FileName,
@@ -487,22 +504,26 @@ impl Disk {
         choices: &mut dyn Choices,
         by: FaultAt,
     ) -> Completion {
-        let mut alone = true;
+        let mut is_only_sync = true;
         for other in self
             .under_way
             .iter_mut()
             .filter(|other| other.file == Some(file))
         {
-            let Covers::File(theirs) = &mut other.covers else {
+            let Covers::File(other_cover) = &mut other.covers else {
                 continue;
             };
-            alone = false;
-            theirs.supersede(&landed);
-            theirs.give_up(&rest);
+            is_only_sync = false;
+            other_cover.supersede(&landed);
+            other_cover.give_up(&rest);
         }
         let label = Label::fault(Topic::SyncPart, by);
-        // While another sync is under way, the page cache keeps what that one may have to write.
-        let drops = if alone { Keep::Any } else { Keep::Nothing };
+        // The page cache evicts nothing while another fsync may still have to write it.
+        let drops = if is_only_sync {
+            Keep::Any
+        } else {
+            Keep::Nothing
+        };
         let mut dropped =
             Survival::of(drops, rest.sectors.len(), choices, label).in_blocks_of(self.atomic);
         let content = self.file_mut(file);
@@ -510,7 +531,7 @@ impl Disk {
         let spoiled = content.sync_failed(&rest, |sector| {
             dropped.keeps((None, Part::Sector(sector)), choices, label)
         });
-        if alone {
+        if is_only_sync {
             content.tidy();
         }
         let file = self.directory.name_of(file).unwrap_or(name);
@@ -528,8 +549,8 @@ impl Disk {
         }
     }
 
-    /// Whether there is room for all of the file up to this length. What it has taken before needs
-    /// none.
+    /// Checks that there is space for the file to reach `length` bytes. Sectors that the file
+    /// already takes need no more space.
     fn room_for(&self, file: FileId, length: u64) -> Result<(), DiskError> {
         let more = sectors_in(length).saturating_sub(self.taken(file));
         if more == 0 || (!self.full && more <= self.free()) {
@@ -539,7 +560,7 @@ impl Disk {
         }
     }
 
-    /// The sectors that a file has taken.
+    /// Returns the number of sectors that a file's content takes.
     fn taken(&self, file: FileId) -> u64 {
         let file = self.file(file);
         if self.reserves {
@@ -549,7 +570,7 @@ impl Disk {
         }
     }
 
-    /// The sectors that nobody has taken.
+    /// Returns the number of free sectors.
     fn free(&self) -> u64 {
         self.capacity.saturating_sub(self.used()) / SECTOR_BYTES
     }
@@ -557,14 +578,14 @@ impl Disk {
     fn file(&self, file: FileId) -> &File {
         self.files[file.0 as usize]
             .as_deref()
-            .expect("a file that is referred to is kept")
+            .expect("a referenced file is never freed")
     }
 
     fn file_mut(&mut self, file: FileId) -> &mut File {
         File::changing(
             self.files[file.0 as usize]
                 .as_mut()
-                .expect("a file that is referred to is kept"),
+                .expect("a referenced file is never freed"),
         )
     }
 
@@ -581,7 +602,7 @@ impl Disk {
         FileId(u32::try_from(vacant).expect("no run has 2^32 files at a time"))
     }
 
-    /// Frees files that have no name, will have none again, and that no operation is about.
+    /// Frees each file that has no name, cannot regain a name, and has no operation in flight.
     fn forget_nameless(&mut self) {
         let mut referred = vec![false; self.files.len()];
         for file in self
@@ -599,51 +620,51 @@ impl Disk {
         }
     }
 
-    /// Bytes of memory, roughly. Looks at every sector.
+    /// Estimates the memory used, in bytes. Takes time linear in the number of sectors.
     #[must_use]
     pub fn accounted_bytes(&self) -> u64 {
         let blocks: usize = self.files.iter().flatten().map(|file| file.blocks()).sum();
         (blocks * (SECTOR + 32) + self.files.len() * 160 + self.under_way.len() * 256) as u64
     }
 
-    /// What a file reads as now, if it is there and can be read.
+    /// Returns a file's visible content, or `None` if the file is missing or unreadable.
     #[must_use]
     pub fn peek(&self, name: FileName) -> Option<Vec<u8>> {
         let file = self.file(self.directory.visible.get(name)?);
         file.read(0, file.length()).map(|bytes| bytes.to_vec())
     }
 
-    /// Whether a power loss may change what a file holds.
+    /// Whether a power loss could change the file's content or length.
     #[must_use]
     pub fn is_unsynced(&self, name: FileName) -> bool {
         let file = self.directory.visible.get(name);
         file.is_some_and(|file| self.file(file).is_unsynced())
     }
 
-    /// Whether nothing is under way.
+    /// Whether no operation is in flight.
     #[must_use]
     pub const fn is_at_rest(&self) -> bool {
         self.under_way.is_empty()
     }
 
-    /// The names as they are seen now, in order.
+    /// Returns the visible file names in sorted order.
     pub fn visible_names(&self) -> impl Iterator<Item = FileName> + '_ {
         self.directory.visible.iter().map(|(name, _)| name)
     }
 
-    /// The file that was synced last, by its present name.
+    /// Returns the current name of the file of the latest successful fsync.
     #[must_use]
     pub fn last_synced(&self) -> Option<FileName> {
         self.directory.name_of(self.synced?)
     }
 
-    /// The names on the media, in order.
+    /// Returns the durable file names in sorted order.
     pub fn durable_names(&self) -> impl Iterator<Item = FileName> + '_ {
         self.directory.durable.iter().map(|(name, _)| name)
     }
 
-    /// The names on the media, and what the media holds under them: what a power loss that keeps
-    /// nothing leaves.
+    /// Returns the durable names and contents: the state after a power loss that keeps no unsynced
+    /// change.
     #[must_use]
     pub fn durable_image(&self) -> BTreeMap<FileName, Vec<u8>> {
         self.directory
@@ -653,7 +674,7 @@ impl Disk {
             .collect()
     }
 
-    /// The names and contents as they are seen now, but for files that cannot be read.
+    /// Returns the visible names and contents, omitting files with an unreadable sector.
     #[must_use]
     pub fn visible_image(&self) -> BTreeMap<FileName, Vec<u8>> {
         let seen = |(name, _)| Some((name, self.peek(name)?));

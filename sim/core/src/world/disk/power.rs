@@ -1,4 +1,4 @@
-//! How a process dies on a disk, and how a disk loses its power.
+//! The effects of a process kill, a power loss and a disk loss.
 
 use synod_port::files::{DiskOp, FileName};
 use synod_scenario::choices::loose::{Loose, Part};
@@ -13,15 +13,16 @@ use super::survival::{Kept, Survival};
 use super::{Covers, Disk, UnderWay};
 
 impl Disk {
-    /// The process was killed. Its completed writes stay visible and unsynced; writes under way
-    /// land as any subset of their sectors, truncations and name operations under way are done or
-    /// not, all in any order; only [detached](Self::detach_writes) writes land later. Syncs under way
-    /// have done nothing.
+    /// Simulates a kill of the disk's process.
+    ///
+    /// Completed writes stay visible and unsynced. In-flight operations end in random order: a
+    /// write applies any subset of its sectors, a truncation or name operation is applied or not,
+    /// and an fsync has no effect. Only writes that were detached beforehand are applied later.
     pub fn kill(&mut self, choices: &mut dyn Choices, by: FaultAt) -> KillReport {
         self.kill_keeping(Keep::Any.into(), choices, by)
     }
 
-    /// As [`kill`](Self::kill), and of what is under way this lands.
+    /// Like [`kill`](Self::kill), but `kept` selects the in-flight changes that are applied.
     pub fn kill_keeping(
         &mut self,
         kept: Kept<'_>,
@@ -39,8 +40,8 @@ impl Disk {
         report
     }
 
-    /// Lets the writes under way outlive a kill, until [`land`](Self::land) or a power loss. Returns each
-    /// with its file.
+    /// Lets the in-flight writes outlive a kill, until [`land`](Self::land) or a power loss.
+    /// Returns each write with its file.
     pub(crate) fn detach_writes(&mut self) -> Vec<(Ticket, FileName)> {
         let mut detached = Vec::new();
         for write in self.under_way.iter_mut().filter(|it| !it.is_detached) {
@@ -52,7 +53,8 @@ impl Disk {
         detached
     }
 
-    /// Completes a detached write, unless a power loss has settled it. It is then visible and unsynced.
+    /// Applies a detached write, unless a power loss has ended it. The data is then visible and
+    /// unsynced.
     pub(crate) fn land(&mut self, ticket: Ticket) {
         if let Some(at) = self.under_way.iter().position(|it| it.ticket == ticket) {
             let write = self.under_way.remove(at);
@@ -61,10 +63,11 @@ impl Disk {
         }
     }
 
-    /// The power is gone. Operations under way are settled as at a kill; then each file keeps any
-    /// subset of its unsynced sectors, and its durable or its new length; of the name operations
-    /// any subset survives. What is seen afterwards is what the media holds. Where several sectors are
-    /// written as one, what else is in such a block may be gone.
+    /// Simulates a power loss, after which the visible state equals the durable state.
+    ///
+    /// In-flight operations end as in a [`kill`](Self::kill). Then `kept` selects the unsynced
+    /// sectors, lengths and name operations that survive. If the device rewrites
+    /// [larger blocks](Self::write_in_blocks_of), synced sectors next to a dirty sector may be lost.
     pub fn lose_power<'a>(
         &mut self,
         kept: impl Into<Kept<'a>>,
@@ -116,8 +119,7 @@ impl Disk {
         report
     }
 
-    /// The disk is replaced by an empty one of the same size. Says whether there was anything on
-    /// it.
+    /// Replaces the disk with an empty disk of the same size. Returns whether any file was lost.
     pub fn lose_everything(&mut self) -> bool {
         let held = self.files.iter().any(Option::is_some);
         self.files.clear();
@@ -130,7 +132,7 @@ impl Disk {
         held
     }
 
-    /// Ends all operations under way, those that change something in any order.
+    /// Ends all in-flight operations, applying the kept changes in random order.
     fn settle(
         &mut self,
         kept: Kept<'_>,
@@ -172,7 +174,7 @@ impl Disk {
         report
     }
 
-    /// The name of each file, by its number: the one that it has, or had last.
+    /// Returns each file's current or last name, indexed by [`FileId`].
     fn names(&self) -> Vec<Option<FileName>> {
         let files = (0..).zip(&self.files);
         let known = files.map(|(at, file)| {
@@ -183,7 +185,7 @@ impl Disk {
         known.collect()
     }
 
-    /// What a change under way that is no write does, and to which file.
+    /// Identifies the change made by an in-flight truncation or name operation.
     fn under_way_name(
         &self,
         operation: &UnderWay,
@@ -198,7 +200,7 @@ impl Disk {
         }
     }
 
-    /// What is under way and changes something: a kill may leave any subset of it.
+    /// Returns the in-flight changes. A kill may apply any subset of them.
     #[must_use]
     pub fn landing(&self) -> Vec<Loose> {
         let names = self.names();
@@ -219,17 +221,17 @@ impl Disk {
         self.once(found)
     }
 
-    /// Each of these once, and one sector for all that survive with it.
-    fn once(&self, mut things: Vec<Loose>) -> Vec<Loose> {
-        things.sort_unstable();
-        things.dedup_by_key(|thing| Loose {
-            part: thing.part.in_blocks_of(self.atomic),
-            ..*thing
+    /// Sorts and deduplicates `items`, keeping one sector of each atomic block.
+    fn once(&self, mut items: Vec<Loose>) -> Vec<Loose> {
+        items.sort_unstable();
+        items.dedup_by_key(|item| Loose {
+            part: item.part.in_blocks_of(self.atomic),
+            ..*item
         });
-        things
+        items
     }
 
-    /// What of an operation under way may land though it fails.
+    /// Returns the parts of an in-flight operation that may take effect even if it fails.
     #[must_use]
     pub fn breakable(&self, ticket: Ticket) -> Vec<Loose> {
         let mut open = self.under_way.iter();
@@ -254,7 +256,7 @@ impl Disk {
         file.map_or_else(Vec::new, of)
     }
 
-    /// Of this operation under way just this lands, should it fail.
+    /// Makes exactly the parts `kept` take effect if this in-flight operation fails.
     pub fn fails_keeping(&mut self, ticket: Ticket, kept: &[Loose]) {
         let mut open = self.under_way.iter_mut();
         if let Some(operation) = open.find(|operation| operation.ticket == ticket) {
@@ -262,7 +264,7 @@ impl Disk {
         }
     }
 
-    /// What no sync covers: a power loss may leave any subset of it.
+    /// Returns all in-flight and unsynced changes. A power loss may keep any subset of them.
     #[must_use]
     pub fn loose(&self) -> Vec<Loose> {
         let names = self.names();
@@ -291,7 +293,7 @@ fn named(names: &[Option<FileName>], file: FileId) -> Option<FileName> {
     names.get(file.0 as usize).copied().flatten()
 }
 
-/// The name that an operation changes, and how.
+/// Returns the affected name and the kind of change, if `op` is a name operation.
 pub(super) const fn naming(op: &DiskOp) -> Option<(FileName, Part)> {
     match op {
         DiskOp::Create(name) => Some((*name, Part::Create)),
@@ -301,14 +303,14 @@ pub(super) const fn naming(op: &DiskOp) -> Option<(FileName, Part)> {
     }
 }
 
-/// The sectors that a write touches.
+/// Returns the indices of the sectors that a write touches.
 fn sectors_of(offset: u64, size: usize) -> impl Iterator<Item = u32> + Clone {
     let end = sectors_in(offset + size as u64);
     let count = |sector| u32::try_from(sector).expect("the capacity bounds a file to 2^31 sectors");
     (offset / SECTOR_BYTES..if size == 0 { 0 } else { end }).map(count)
 }
 
-/// Whether an operation changes anything when it ends.
+/// Whether an operation changes the visible state.
 const fn changes(op: &DiskOp) -> bool {
     match op {
         DiskOp::Write { .. }

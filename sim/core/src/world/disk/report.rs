@@ -1,5 +1,5 @@
-//! What the disk tells the world: how operations end, and what faults really did, so that fault
-//! counters count only what took effect.
+//! The results of disk operations and faults. The world uses them to count only faults that had an
+//! effect.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -11,35 +11,36 @@ use super::block::bytes_of;
 use super::cover::Cover;
 use super::damage::Hit;
 
-/// Names an operation under way on one disk.
+/// Identifies an in-flight operation on one disk.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Ticket(pub u64);
 
-/// How the device treats an operation when it completes. The disk itself still finds missing files
-/// and a lack of space.
+/// Whether to inject a failure into a completing operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
-    /// It works.
+    /// Inject no failure. The operation can still fail, for example on a missing file or a full
+    /// disk.
     Ok,
-    /// It fails with this error. A write that fails with `Io` lands as any subset of its sectors,
-    /// and so does what a failed sync covered. What of that does not land reads as new, or as old if
-    /// no other sync of the file is under way, and no later sync covers it unless it is written
-    /// again. Everything else that fails has done nothing.
+    /// Fail with this error.
+    ///
+    /// With `Io`, a write applies any subset of its sectors, and a name operation may be applied. A
+    /// failed fsync makes any subset of its changes durable. Its other sectors read as new or, if
+    /// no other fsync of the file is in flight, possibly as old. No later fsync covers those
+    /// sectors until they are written again. Any other failed operation has no effect.
     Fail(DiskError),
 }
 
-/// How an operation ended.
+/// The outcome of an operation.
 #[derive(Clone, Debug)]
 pub struct Completion {
-    /// For the subject.
+    /// The result that the system under test receives.
     pub result: Result<DiskOk, DiskError>,
-    /// What a sync of a file made durable: all that it covered, or what of that landed though it
-    /// failed.
+    /// The changes that a file fsync made durable, which can be a subset if the fsync failed.
     pub synced: Option<Synced>,
-    /// Sectors of a failed write that did not land, or of a failed sync that did not and count as
-    /// clean.
+    /// The number of sectors that a failed write dropped, or that a failed fsync marked clean
+    /// without making them durable.
     pub spoiled: u32,
-    /// The two places of a misdirected write that came to light with a sync.
+    /// The intended and the overwritten sector of a misdirected write that this fsync exposed.
     pub misdirected: Vec<Hit>,
 }
 
@@ -54,18 +55,17 @@ impl Completion {
     }
 }
 
-/// What is durable from now on: a sync wrote it, or it survived a power loss. It shares the
-/// sectors with the disk.
+/// Changes to one file that became durable, through an fsync or by surviving a power loss.
 #[derive(Clone, Debug)]
 pub struct Synced {
-    /// The file by its present name, or by the last that it had.
+    /// The file's current name, or else its last name.
     pub file: FileName,
     pub(super) cover: Cover,
 }
 
 impl Synced {
-    /// The index and the content on the media of each sector that became durable, in order of the
-    /// index. Sectors that only grew or shrank with the length are not among them.
+    /// Returns the index and content of each sector that became durable, sorted by index. Sectors
+    /// that were only added or removed by a length change are omitted.
     #[must_use]
     pub fn sectors(&self) -> SmallVec<[(u32, &[u8]); 8]> {
         self.cover
@@ -75,56 +75,56 @@ impl Synced {
             .collect()
     }
 
-    /// The new length of the file, if the sync covered a change of it.
+    /// Returns the file's new durable length, if the length changed.
     #[must_use]
     pub fn length(&self) -> Option<u64> {
         self.cover.length.map(|(length, _)| length)
     }
 }
 
-/// What became of operations that were under way when the process died.
+/// The outcome of the operations that were in flight when a process died.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct KillReport {
-    /// Sectors of writes under way that landed: visible, unsynced.
+    /// The number of sectors of in-flight writes that became visible, but not durable.
     pub landed_sectors: u32,
-    /// Sectors of writes under way that never will.
+    /// The number of sectors of in-flight writes that were discarded.
     pub dropped_sectors: u32,
-    /// Writes under way of which only a part landed.
+    /// The number of in-flight writes that were applied only in part.
     pub torn_writes: u32,
-    /// Truncations and name operations under way that were done.
+    /// The number of in-flight truncations and name operations that were applied.
     pub landed_operations: u32,
-    /// Those that were not.
+    /// The number of in-flight truncations and name operations that were discarded.
     pub dropped_operations: u32,
 }
 
-/// What a power loss did. Sectors whose two contents are the same count nowhere.
+/// The effect of a power loss. A sector whose old and new contents are equal is not counted.
 #[derive(Clone, Debug, Default)]
 pub struct PowerReport {
-    /// What became of operations under way; what landed of them is unsynced, and among the rest of
-    /// the report.
+    /// The outcome of the in-flight operations. The applied parts count as unsynced changes in the
+    /// other fields.
     pub under_way: KillReport,
-    /// Unsynced sectors that are what they were before.
+    /// The number of sectors that lost their visible content.
     pub lost_sectors: u32,
-    /// Unsynced sectors that survived.
+    /// The number of unsynced sectors that survived.
     pub kept_sectors: u32,
-    /// Writes of more than one sector of which only a part survived.
+    /// The number of writes of which only some sectors survived.
     pub torn_writes: u32,
-    /// Files that have their old length again.
+    /// The number of files that reverted to their durable length.
     pub lost_lengths: u32,
-    /// Name operations that are undone.
+    /// The number of name operations that were undone.
     pub lost_names: u32,
-    /// Names that are back though they had been removed, replaced or given up.
+    /// The number of names that came back after a removal, a replacement or a rename.
     pub returned_names: u32,
-    /// Which sectors are lost, in order.
+    /// The lost sectors, sorted.
     pub sectors: Vec<Loose>,
-    /// Which name operations are undone, in the order in which they were done.
+    /// The undone name operations, in their original order.
     pub names: Vec<Loose>,
-    /// The unsynced sectors that survived, of files that still have a name, in order of the name.
+    /// The surviving unsynced sectors of the files that still have a name, sorted by name.
     pub survived: Vec<Synced>,
 }
 
 impl PowerReport {
-    /// A sector of this file is lost.
+    /// Records a lost sector.
     pub(super) fn lose(&mut self, file: Option<FileName>, sector: u32) {
         let part = Part::Sector(sector);
         self.lost_sectors += 1;
@@ -132,7 +132,7 @@ impl PowerReport {
     }
 }
 
-/// What a disk has lost, for people: `0 3-5 of log-00000001, create of log-00000002`.
+/// Displays lost sectors and name operations: `0 3-5 of log-00000001, create of log-00000002`.
 pub struct Lost<'a>(pub &'a [Loose]);
 
 impl Display for Lost<'_> {

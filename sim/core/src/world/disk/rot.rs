@@ -1,4 +1,4 @@
-//! Damage to what was synced: bit rot, misdirected writes, latent sector errors.
+//! Injects corruption into synced data: bit rot and latent sector errors.
 
 use std::rc::Rc;
 
@@ -10,13 +10,13 @@ use super::block::{Block, Flaw, FlawId, SECTOR, Sector, ZEROS, bytes_of};
 use super::damage::{Damage, Hit, Rot};
 use super::directory::FileId;
 
-/// How many sectors are the tail of a file.
+/// The number of non-zero sectors that form the tail of a file.
 const TAIL: usize = 4;
 
-/// Damage strikes where files hold nothing yet once in so many times.
+/// One corruption fault in this many targets the unused sectors of files.
 const UNUSED: u64 = 16;
 
-/// A place that may be damaged.
+/// A sector that can be corrupted.
 pub(super) struct Place {
     pub name: FileName,
     pub file: FileId,
@@ -24,11 +24,11 @@ pub(super) struct Place {
 }
 
 impl Disk {
-    /// Damages sectors on the media that were written and synced, under names that are durable, and
-    /// not damaged yet; now and then the unused rest of files instead, since a host may have filled it
-    /// with zeros. Only bytes that belong to the file are: what is beyond its end nobody reads.
-    /// Readers see the damage at once. Says what was hit: a damage that leaves the sector as it is
-    /// hits nothing.
+    /// Corrupts sectors and returns those that changed. Reads see the corruption at once.
+    ///
+    /// The candidates are the synced, uncorrupted sectors of files with a durable name. One fault
+    /// in 16 targets unused sectors instead of written sectors, since a host may have filled them
+    /// with zeros. Bytes beyond the end of a file are never corrupted.
     pub fn rot(&mut self, rot: &Rot<'_>, choices: &mut dyn Choices, by: FaultAt) -> Vec<Hit> {
         choices.about(Matter::Fault(by));
         let label = Label::fault(Topic::BitRot, by);
@@ -102,7 +102,7 @@ impl Disk {
         hits
     }
 
-    /// Leaves the last places of the last file that hold anything.
+    /// Keeps only the last [`TAIL`] non-zero sectors of the non-empty file whose name sorts last.
     fn leave_tail(&self, places: &mut Vec<Place>) {
         places.retain(|place| *bytes_of(self.file(place.file).media(place.sector)) != ZEROS);
         let last = places.iter().map(|place| place.name).max();
@@ -111,9 +111,9 @@ impl Disk {
         places.drain(..places.len().saturating_sub(TAIL));
     }
 
-    /// Whether nothing on the disk could tell that this sector was ever written, if it were zero:
-    /// only zeros follow in the file, or a power loss in the middle of what was written last would
-    /// have left the same. No redundancy reveals that, so it is outside the model.
+    /// Whether zeroing this sector would be indistinguishable from a torn write: only zeros follow
+    /// it, or it is among the sectors that became durable last. No redundancy can reveal such a
+    /// loss, so it is outside the fault model.
     pub(super) fn could_be_torn(&self, place: &Place) -> bool {
         let file = self.file(place.file);
         let is_last = |(sector, content): (u32, &Sector)| {
@@ -122,8 +122,8 @@ impl Disk {
         file.is_newest(place.sector) || file.media_blocks().all(is_last)
     }
 
-    /// The damage that is still on the media, in order: not written over and synced, nor in a file
-    /// that is durably removed.
+    /// Returns the sorted ids of the corruptions that persist. A corruption ends when its sector is
+    /// fully overwritten and synced, or its file is durably removed.
     #[must_use]
     pub fn flaws(&self) -> Vec<FlawId> {
         if self.flaws == 0 {
@@ -142,8 +142,8 @@ impl Disk {
         flaws
     }
 
-    /// Sectors on the media that are as readers see them, under durable names of this prefix, and
-    /// are not damaged: those that hold something, or those that do not.
+    /// Returns the synced, uncorrupted sectors that satisfy `which`, in the files whose durable
+    /// name starts with `prefix`.
     pub(super) fn places(&self, prefix: &str, which: fn(&Sector) -> bool) -> Vec<Place> {
         let files = self
             .directory
@@ -166,12 +166,12 @@ fn flaw_of(sector: &Sector) -> Option<Flaw> {
 }
 
 fn flipped(mut bytes: [u8; SECTOR], bit: u64) -> [u8; SECTOR] {
-    let bit = usize::try_from(bit).expect("below 4096");
+    let bit = usize::try_from(bit).expect("the bit lies within a sector");
     bytes[bit / 8] ^= 1 << (bit % 8);
     bytes
 }
 
-/// A sector of noise from one word (SplitMix64; Steele, Lea and Flood, OOPSLA '14).
+/// Expands a seed into a sector of random bytes (SplitMix64; Steele, Lea and Flood, OOPSLA '14).
 fn noise(mut word: u64) -> [u8; SECTOR] {
     let mut bytes = ZEROS;
     for chunk in bytes.chunks_exact_mut(8) {

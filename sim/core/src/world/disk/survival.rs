@@ -1,17 +1,16 @@
-//! Which of the things that no sync covers survive: any subset, with its extremes likely enough to
-//! be seen.
+//! Decides which unsynced changes survive a fault.
 
 use synod_port::files::FileName;
 use synod_scenario::choices::loose::{Loose, Part};
 use synod_scenario::choices::{Choices, Label};
 use synod_scenario::fault::Keep;
 
-/// What of all that no sync covers survives a death.
+/// Selects the unsynced changes that survive a crash.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kept<'a> {
-    /// What is drawn.
+    /// None, all or a random subset survives.
     Drawn(Keep),
-    /// What is named, and nothing else.
+    /// Exactly the listed changes survive.
     Those(&'a [Loose]),
 }
 
@@ -21,35 +20,37 @@ impl From<Keep> for Kept<'_> {
     }
 }
 
-/// How the things of one group (the sectors of a write, a file's unsynced sectors and length, the
-/// name operations) survive.
+/// Decides survival for one group of changes: the sectors of a write, the unsynced sectors and
+/// length of a file, or the name operations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Survival<'a> {
     how: How<'a>,
-    /// So many sectors survive together, as the first of them that is asked for.
+    /// The number of sectors in an atomic block, which all share one decision.
     block: u32,
-    /// What was decided last, where several survive together.
+    /// The latest block and its decision, if blocks have several sectors.
     last: Option<(Part, bool)>,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum How<'a> {
-    /// None does.
+    /// No change survives.
     Nothing,
-    /// All do.
+    /// Every change survives.
     Everything,
-    /// Each is a decision of its own.
+    /// Each change survives with probability 1/2.
     Each,
-    /// Those do that are named.
+    /// The listed changes survive.
     Those(&'a [Loose]),
 }
 
 impl<'a> Survival<'a> {
-    /// How `things` things survive. Of many, all or none would hardly ever be drawn one by one, so
-    /// that is a decision before theirs.
+    /// Starts the decisions for a group of `items` changes.
+    ///
+    /// Independent draws would rarely keep all or none of a large group, so each of these two cases
+    /// is first chosen with probability 1/4.
     pub fn of(
         kept: impl Into<Kept<'a>>,
-        things: usize,
+        items: usize,
         choices: &mut dyn Choices,
         label: Label,
     ) -> Self {
@@ -60,7 +61,7 @@ impl<'a> Survival<'a> {
         Self::just(match keep {
             Keep::Nothing => How::Nothing,
             Keep::Everything => How::Everything,
-            Keep::Any if things < 2 => How::Each,
+            Keep::Any if items < 2 => How::Each,
             Keep::Any => match choices.draw(label, 4) {
                 0 => How::Nothing,
                 1 => How::Everything,
@@ -77,7 +78,7 @@ impl<'a> Survival<'a> {
         }
     }
 
-    /// The same where blocks of so many sectors survive whole.
+    /// Makes each aligned block of `sectors` sectors survive or be lost as a whole.
     pub const fn in_blocks_of(self, sectors: u32) -> Self {
         Self {
             block: sectors,
@@ -85,7 +86,7 @@ impl<'a> Survival<'a> {
         }
     }
 
-    /// Whether the next thing survives, which is a part of this file.
+    /// Decides whether the next change, `part` of `file`, survives.
     pub fn keeps(
         &mut self,
         (file, part): (Option<FileName>, Part),

@@ -1,11 +1,11 @@
-//! Bit rot, misdirected writes and latent sector errors.
+//! Tests of bit rot, misdirected writes, latent sector errors and disk loss.
 
 use synod_scenario::fault::Spots;
 
 use super::*;
 
 #[test]
-fn rot_hits_only_what_was_synced_and_is_seen_at_once() {
+fn corruption_affects_only_synced_data_and_is_visible_at_once() {
     for kind in Damage::ROT.into_iter().chain([Damage::Misdirected]) {
         let mut disk = disk(&[("log-1", "ab"), ("promise", "c")]);
         disk.all([
@@ -21,22 +21,22 @@ fn rot_hits_only_what_was_synced_and_is_seen_at_once() {
                 kinds: &[kind],
             },
             &mut Seeded::new(1),
-            NOBODY,
+            NO_FAULT,
         );
         let expected = usize::from(kind != Damage::Misdirected);
         assert_eq!(
             hits.len(),
             expected,
-            "{kind:?}: with no other sector to mistake it for, nothing is misdirected"
+            "{kind:?}: one sector qualifies, and misdirection needs two"
         );
         let Some(hit) = hits.first() else { continue };
         assert_eq!((hit.file, hit.sector, hit.damage), (name("log-1"), 0, kind));
         assert_eq!(disk.flaws(), [hit.flaw]);
         let [seen, media] = [
-            disk.peek(name("log-1")).expect("it is there"),
+            disk.peek(name("log-1")).expect("the file exists"),
             disk.durable_image()
                 .remove(&name("log-1"))
-                .expect("it is there"),
+                .expect("the file exists"),
         ];
         assert_eq!(seen[..SECTOR], media[..SECTOR]);
         assert_ne!(
@@ -50,14 +50,14 @@ fn rot_hits_only_what_was_synced_and_is_seen_at_once() {
                 kinds: &[kind],
             },
             &mut Seeded::new(2),
-            NOBODY,
+            NO_FAULT,
         );
-        assert!(again.is_empty(), "a second damage might mend the first");
+        assert!(again.is_empty(), "a second corruption could undo the first");
     }
 }
 
 #[test]
-fn rot_of_each_kind_is_what_it_says() {
+fn each_kind_of_corruption_changes_the_expected_bytes() {
     let differing = |kind: Damage| {
         let mut disk = disk(&[("f", "ab")]);
         let hits = disk.rot(
@@ -66,10 +66,13 @@ fn rot_of_each_kind_is_what_it_says() {
                 kinds: &[kind],
             },
             &mut Seeded::new(5),
-            NOBODY,
+            NO_FAULT,
         );
         assert_eq!(hits.len(), 1, "{kind:?}");
-        let (old, new) = (sectors("ab"), disk.peek(name("f")).expect("it is there"));
+        let (old, new) = (
+            sectors("ab"),
+            disk.peek(name("f")).expect("the file exists"),
+        );
         let bits: u32 = old
             .iter()
             .zip(&new)
@@ -85,9 +88,9 @@ fn rot_of_each_kind_is_what_it_says() {
     assert_eq!(misdirected[..SECTOR], misdirected[SECTOR..]);
 }
 
-/// A file of 13 bytes: whatever is hit, a reader of the file sees it, and its length stays.
+/// Any corruption of a 13-byte file must be visible to a reader, and must keep the length.
 #[test]
-fn rot_strikes_only_bytes_that_belong_to_the_file() {
+fn corruption_stays_within_the_file_length() {
     for seed in 0..32 {
         for kind in [Damage::Bit, Damage::Byte, Damage::Noise] {
             let mut disk = disk(&[]);
@@ -107,10 +110,10 @@ fn rot_strikes_only_bytes_that_belong_to_the_file() {
                     kinds: &[kind],
                 },
                 &mut Seeded::new(seed),
-                NOBODY,
+                NO_FAULT,
             );
             assert_eq!(hits.len(), 1, "{kind:?}");
-            let seen = disk.peek(name("f")).expect("it is there");
+            let seen = disk.peek(name("f")).expect("the file exists");
             assert_eq!(seen.len(), 13, "{kind:?}");
             assert_ne!(seen, [7; 13], "{kind:?}");
         }
@@ -118,7 +121,7 @@ fn rot_strikes_only_bytes_that_belong_to_the_file() {
 }
 
 #[test]
-fn a_sector_is_zeroed_unless_it_is_the_last_that_was_written() {
+fn last_written_sector_gets_noise_instead_of_zeros() {
     for seed in 0..32 {
         let mut disk = disk(&[("f", "ab")]);
         let hits = disk.rot(
@@ -127,7 +130,7 @@ fn a_sector_is_zeroed_unless_it_is_the_last_that_was_written() {
                 kinds: &[Damage::Zeroed],
             },
             &mut Seeded::new(seed),
-            NOBODY,
+            NO_FAULT,
         );
         let first = hits[0].sector == 0;
         assert_eq!(
@@ -135,7 +138,7 @@ fn a_sector_is_zeroed_unless_it_is_the_last_that_was_written() {
             if first { Damage::Zeroed } else { Damage::Noise }
         );
         assert_eq!(
-            disk.peek(name("f")).expect("it is there")[..SECTOR]
+            disk.peek(name("f")).expect("the file exists")[..SECTOR]
                 .iter()
                 .all(|byte| *byte == 0),
             first
@@ -144,13 +147,13 @@ fn a_sector_is_zeroed_unless_it_is_the_last_that_was_written() {
 }
 
 #[test]
-fn what_came_to_the_media_last_is_not_zeroed_since_it_could_be_torn() {
+fn most_recently_persisted_sectors_are_never_zeroed() {
     let zero = |disk: &mut Disk, seed| {
         let rot = Rot {
             spots: &Spots::anywhere(1),
             kinds: &[Damage::Zeroed],
         };
-        let hits = disk.rot(&rot, &mut Seeded::new(seed), NOBODY);
+        let hits = disk.rot(&rot, &mut Seeded::new(seed), NO_FAULT);
         (hits[0].sector, hits[0].damage == Damage::Zeroed)
     };
     let mut seen = [0; 6];
@@ -163,7 +166,7 @@ fn what_came_to_the_media_last_is_not_zeroed_since_it_could_be_torn() {
         let (sector, zeroed) = zero(&mut synced, seed);
         assert_eq!(zeroed, sector < 4, "{sector} is synced");
         seen[sector as usize] += 1;
-        disk.lose_power(Keep::Everything, &mut Script::default(), NOBODY);
+        disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
         let (sector, zeroed) = zero(&mut disk, seed);
         assert_eq!(zeroed, sector < 2, "{sector} survives");
     }
@@ -171,7 +174,7 @@ fn what_came_to_the_media_last_is_not_zeroed_since_it_could_be_torn() {
 }
 
 #[test]
-fn damage_is_mended_when_the_whole_sector_is_written_and_synced() {
+fn corruption_ends_when_the_whole_sector_is_rewritten_and_synced() {
     let mut disk = disk(&[("f", "a")]);
     disk.rot(
         &Rot {
@@ -179,13 +182,13 @@ fn damage_is_mended_when_the_whole_sector_is_written_and_synced() {
             kinds: &[Damage::Bit],
         },
         &mut Seeded::new(1),
-        NOBODY,
+        NO_FAULT,
     );
     let rotten = disk.clone();
     disk.all([write("f", 0, "b")]);
-    assert_eq!(disk.flaws().len(), 1, "not before the sync");
+    assert_eq!(disk.flaws().len(), 1, "corruption persists until the fsync");
     let mut reverted = disk.clone();
-    reverted.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    reverted.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(reverted.flaws().len(), 1);
     disk.all([sync("f")]);
     assert_eq!(disk.flaws(), []);
@@ -202,26 +205,30 @@ fn damage_is_mended_when_the_whole_sector_is_written_and_synced() {
     assert_eq!(
         patched.flaws().len(),
         1,
-        "a part of the sector is not enough"
+        "a partial overwrite keeps the corruption"
     );
 
     let mut removed = rotten.clone();
     removed.all([DiskOp::Remove(name("f"))]);
-    assert_eq!(removed.flaws().len(), 1, "it may come back");
+    assert_eq!(
+        removed.flaws().len(),
+        1,
+        "an unsynced removal can be undone"
+    );
     removed.all([DiskOp::SyncDir]);
     assert_eq!(removed.flaws(), []);
 }
 
 #[test]
-fn a_sector_that_cannot_be_read_fails_reads_until_it_is_written_whole() {
+fn unreadable_sector_fails_reads_until_it_is_fully_overwritten() {
     let mut disk = disk(&[("f", "a")]);
     let hits = disk.rot(
         &Rot {
             spots: &Spots::anywhere(3).of("f"),
             kinds: &[Damage::Unreadable],
         },
-        &mut Script::default(),
-        NOBODY,
+        &mut ScriptedChoices::default(),
+        NO_FAULT,
     );
     assert_eq!(hits.len(), 1);
     disk.all([write("f", 1, "b")]);
@@ -240,19 +247,19 @@ fn a_sector_that_cannot_be_read_fails_reads_until_it_is_written_whole() {
             "the rest of the sector would have to be read"
         );
     }
-    assert_eq!(disk.seen(), files(&[]), "it cannot be read");
+    assert_eq!(disk.visible(), files(&[]), "the file is unreadable");
     disk.all([write("f", 0, "xy")]);
     assert_eq!(disk.run(read("f", 0, 600)).map(|_| ()), Ok(()));
-    disk.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(
         disk.run(read("f", 0, 1)),
         Err(DiskError::Io),
-        "what was written over it is lost"
+        "the power loss undid the overwrite"
     );
 }
 
 #[test]
-fn a_misdirected_write_strikes_both_places_when_the_file_is_synced_again() {
+fn misdirected_write_corrupts_two_sectors_at_the_next_fsync() {
     let disk = |steps: &[DiskOp]| {
         let mut disk = disk(&[("log", "abc"), ("promise", "p")]);
         disk.set_misdirecting(Some(FaultNumber(1)));
@@ -265,53 +272,59 @@ fn a_misdirected_write_strikes_both_places_when_the_file_is_synced_again() {
     );
     let hidden = disk(&first);
     assert_eq!(
-        (hidden.seen(), hidden.flaws().len()),
+        (hidden.visible(), hidden.flaws().len()),
         (files(&[("log", "abcx"), ("promise", "p")]), 0),
-        "nothing shows it yet"
+        "the page cache still hides the fault"
     );
 
-    every(|script| {
+    for_all_decisions(|script| {
         let mut disk = hidden.clone();
         disk.all([write("log", 4, "y")]);
         let ticket = disk.submit(sync("log"));
-        let hits = disk.complete(ticket, Fate::Ok, script, NOBODY).misdirected;
-        let [missed, struck] = hits[..] else {
-            panic!("two places: {hits:?}")
+        let hits = disk
+            .complete(ticket, Fate::Ok, script, NO_FAULT)
+            .misdirected;
+        let [missed, overwritten] = hits[..] else {
+            panic!("expected two corrupted sectors: {hits:?}")
         };
         assert_eq!(
             (missed.file, missed.sector, missed.damage),
             (name("log"), 3, Damage::Unwritten)
         );
-        assert_eq!(struck.damage, Damage::Misdirected);
-        let mut expected = disk.peek(name("log")).expect("it is there");
-        assert_eq!(expected[3 * SECTOR], 0, "the old content");
-        if struck.file == name("promise") {
-            expected = disk.peek(name("promise")).expect("it is there");
+        assert_eq!(overwritten.damage, Damage::Misdirected);
+        let mut expected = disk.peek(name("log")).expect("the file exists");
+        assert_eq!(
+            expected[3 * SECTOR],
+            0,
+            "the intended sector keeps its old content"
+        );
+        if overwritten.file == name("promise") {
+            expected = disk.peek(name("promise")).expect("the file exists");
         }
-        assert_eq!(expected[struck.sector as usize * SECTOR], b'x');
-        assert_eq!(disk.flaws(), [missed.flaw, struck.flaw]);
+        assert_eq!(expected[overwritten.sector as usize * SECTOR], b'x');
+        assert_eq!(disk.flaws(), [missed.flaw, overwritten.flaw]);
         disk.all([
             write("log", 5, "z"),
             sync("log"),
             write("log", 6, "z"),
             sync("log"),
         ]);
-        assert_eq!(disk.flaws().len(), 2, "one write was to be misdirected");
+        assert_eq!(disk.flaws().len(), 2, "the fault misdirects only one write");
     });
 
-    // What was there before, or an end that could be torn, looks sound.
-    for (sector, lack) in [
+    // The loss is undetectable if the sector held older data, or could be a torn tail.
+    for (sector, damage) in [
         (3, Damage::Unwritten),
         (1, Damage::Outdated),
         (9, Damage::Outdated),
     ] {
         let mut disk = disk(&[write("log", sector, "x"), sync("log"), write("log", 4, "y")]);
         let ticket = disk.submit(sync("log"));
-        let hits = disk.complete(ticket, Fate::Ok, &mut Script::default(), NOBODY);
-        assert_eq!(hits.misdirected[0].damage, lack, "{sector}");
+        let hits = disk.complete(ticket, Fate::Ok, &mut ScriptedChoices::default(), NO_FAULT);
+        assert_eq!(hits.misdirected[0].damage, damage, "{sector}");
     }
 
-    // Whatever cannot show a write that went elsewhere leaves it where it belongs.
+    // Without a later fsync that could expose the fault, the write stays in its intended place.
     let again = [write("log", 3, "z"), sync("log")];
     let other = [write("promise", 0, "q"), sync("promise")];
     for next in [&again[..], &other[..]] {
@@ -320,12 +333,15 @@ fn a_misdirected_write_strikes_both_places_when_the_file_is_synced_again() {
         assert_eq!(disk.flaws(), []);
     }
     let mut dead = hidden.clone();
-    dead.kill(&mut Script::default(), NOBODY);
+    dead.kill(&mut ScriptedChoices::default(), NO_FAULT);
     dead.all(second.iter().cloned());
     assert_eq!(dead.flaws(), []);
-    let mut dark = hidden.clone();
-    dark.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
-    assert_eq!(dark.seen(), files(&[("log", "abcx"), ("promise", "p")]));
+    let mut unpowered = hidden.clone();
+    unpowered.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+    assert_eq!(
+        unpowered.visible(),
+        files(&[("log", "abcx"), ("promise", "p")])
+    );
     let mut ended = hidden;
     ended.set_misdirecting(None);
     ended.all(second.iter().cloned());
@@ -333,13 +349,13 @@ fn a_misdirected_write_strikes_both_places_when_the_file_is_synced_again() {
 }
 
 #[test]
-fn a_lost_disk_is_empty_and_takes_files_again() {
+fn lost_disk_is_empty_and_usable() {
     let mut disk = disk(&[("log", "abc"), ("promise", "p")]);
     disk.all([write("log", 3, "x")]);
     disk.submit(sync("log"));
     assert!(disk.lose_everything());
     assert_eq!(
-        (disk.seen(), disk.durable_names().count(), disk.used()),
+        (disk.visible(), disk.durable_names().count(), disk.used()),
         (files(&[]), 0, 0)
     );
     assert!(!disk.lose_everything(), "there was nothing left to lose");
@@ -349,11 +365,11 @@ fn a_lost_disk_is_empty_and_takes_files_again() {
         sync("log"),
         DiskOp::SyncDir,
     ]);
-    assert_eq!(disk.seen(), files(&[("log", "n")]));
+    assert_eq!(disk.visible(), files(&[("log", "n")]));
 }
 
 #[test]
-fn a_tail_is_the_last_that_is_written_of_the_last_file() {
+fn tail_is_the_last_four_written_sectors_of_the_last_file() {
     let mut disk = disk(&[("log-1", "abcdef"), ("log-2", "abcdefg"), ("promise", "c")]);
     disk.all([
         DiskOp::Truncate {
@@ -370,7 +386,7 @@ fn a_tail_is_the_last_that_is_written_of_the_last_file() {
         spots: &spots,
         kinds: &[Damage::Bit],
     };
-    let hits = disk.rot(&rot, &mut Seeded::new(1), NOBODY);
+    let hits = disk.rot(&rot, &mut Seeded::new(1), NO_FAULT);
     let mut hit: Vec<u32> = hits.iter().map(|hit| hit.sector).collect();
     hit.sort_unstable();
     assert_eq!(hit, [3, 4, 5, 6]);
@@ -378,7 +394,7 @@ fn a_tail_is_the_last_that_is_written_of_the_last_file() {
 }
 
 #[test]
-fn the_unused_rest_of_a_file_is_damaged_now_and_then() {
+fn unused_sectors_are_occasionally_corrupted() {
     let mut unused = 0;
     for seed in 0..200 {
         let mut disk = disk(&[("f", "ab..")]);
@@ -386,7 +402,7 @@ fn the_unused_rest_of_a_file_is_damaged_now_and_then() {
             spots: &Spots::anywhere(1),
             kinds: &[Damage::Bit, Damage::Unreadable],
         };
-        let hits = disk.rot(&rot, &mut Seeded::new(seed), NOBODY);
+        let hits = disk.rot(&rot, &mut Seeded::new(seed), NO_FAULT);
         assert_eq!(disk.flaws(), [hits[0].flaw]);
         unused += u32::from(hits[0].sector > 1);
     }

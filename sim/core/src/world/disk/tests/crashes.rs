@@ -1,32 +1,32 @@
-//! What a kill, a power loss and a failed write leave.
+//! Tests of the states that a kill, a power loss and a failed write can leave.
 
 use super::*;
 
 #[test]
-fn a_kill_is_not_a_power_loss() {
+fn kill_leaves_completed_changes_visible_and_unsynced() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([
         write("f", 0, "bc"),
         DiskOp::Create(name("g")),
         rename("f", "h"),
     ]);
-    disk.kill(&mut Script::default(), NOBODY);
-    assert_eq!(disk.seen(), files(&[("g", ""), ("h", "bc")]));
-    assert_eq!(disk.kept(), files(&[("f", "a")]));
+    disk.kill(&mut ScriptedChoices::default(), NO_FAULT);
+    assert_eq!(disk.visible(), files(&[("g", ""), ("h", "bc")]));
+    assert_eq!(disk.durable(), files(&[("f", "a")]));
 }
 
 #[test]
-fn writes_under_way_land_at_a_kill_as_any_subset_of_their_sectors_and_never_later() {
+fn kill_applies_any_subset_of_an_in_flight_write() {
     let mut disk = disk(&[("f", "ab")]);
     disk.submit(write("f", 1, "cd"));
-    let contents = Disk::contents(disk.kills(), "f");
+    let contents = Disk::contents(disk.after_kill(), "f");
     assert_eq!(contents, ["ab", "abd", "ac", "acd"]);
     let report = disk.kill(
-        &mut Script {
+        &mut ScriptedChoices {
             answers: vec![2, 1, 0],
-            ..Script::default()
+            ..ScriptedChoices::default()
         },
-        NOBODY,
+        NO_FAULT,
     );
     assert_eq!(
         report,
@@ -38,47 +38,50 @@ fn writes_under_way_land_at_a_kill_as_any_subset_of_their_sectors_and_never_late
         }
     );
     assert!(disk.under_way.is_empty());
-    assert_eq!(disk.seen(), files(&[("f", "ac")]));
-    assert_eq!(disk.kept(), files(&[("f", "ab")]));
+    assert_eq!(disk.visible(), files(&[("f", "ac")]));
+    assert_eq!(disk.durable(), files(&[("f", "ab")]));
 }
 
 #[test]
-fn a_detached_write_lands_after_kills_and_not_after_a_power_loss() {
+fn detached_write_outlives_kills_but_not_a_power_loss() {
     let mut disk = disk(&[("f", "ab")]);
     let ticket = disk.submit(write("f", 1, "cd"));
     assert_eq!(disk.detach_writes(), [(ticket, name("f"))]);
     for _ in 0..2 {
-        disk.kill(&mut Script::default(), NOBODY);
+        disk.kill(&mut ScriptedChoices::default(), NO_FAULT);
         assert_eq!(disk.detach_writes(), []);
-        assert_eq!(disk.seen(), files(&[("f", "ab")]));
+        assert_eq!(disk.visible(), files(&[("f", "ab")]));
     }
     let mut unpowered = disk.clone();
-    unpowered.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    unpowered.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     unpowered.land(ticket);
-    assert_eq!(unpowered.seen(), files(&[("f", "ab")]));
+    assert_eq!(unpowered.visible(), files(&[("f", "ab")]));
     disk.land(ticket);
-    assert_eq!(disk.seen(), files(&[("f", "acd")]));
-    assert_eq!(disk.kept(), files(&[("f", "ab")]));
+    assert_eq!(disk.visible(), files(&[("f", "acd")]));
+    assert_eq!(disk.durable(), files(&[("f", "ab")]));
 }
 
 #[test]
-fn other_changes_under_way_are_done_or_not_at_a_kill() {
+fn kill_applies_or_drops_other_in_flight_changes() {
     let mut disk = disk(&[("f", "ab")]);
     disk.submit(DiskOp::Create(name("g")));
     disk.submit(truncate("f", SECTOR_BYTES));
     disk.submit(sync("f"));
-    let all = disk.kills();
+    let all = disk.after_kill();
     assert_eq!(all.len(), 4);
     assert!(all.contains(&files(&[("f", "ab")])) && all.contains(&files(&[("f", "a"), ("g", "")])));
 }
 
 #[test]
-fn overlapping_writes_under_way_land_in_any_order() {
+fn overlapping_in_flight_writes_apply_in_any_order() {
     let mut disk = disk(&[("f", "a")]);
     disk.submit(write("f", 0, "b"));
     disk.submit(write("f", 0, "c"));
-    assert_eq!(Disk::contents(disk.kills(), "f"), ["a", "b", "c"]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["a", "b", "c"]);
+    assert_eq!(Disk::contents(disk.after_kill(), "f"), ["a", "b", "c"]);
+    assert_eq!(
+        Disk::contents(disk.after_power_loss(), "f"),
+        ["a", "b", "c"]
+    );
 }
 
 #[test]
@@ -86,14 +89,14 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
     let mut disk = disk(&[("f", "abc")]);
     disk.all([write("f", 0, "xyz")]);
     let every = ["abc", "abz", "ayc", "ayz", "xbc", "xbz", "xyc", "xyz"];
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), every);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), every);
     let report = disk.lose_power(
         Keep::Any,
-        &mut Script {
+        &mut ScriptedChoices {
             answers: vec![3, 0, 1, 1],
-            ..Script::default()
+            ..ScriptedChoices::default()
         },
-        NOBODY,
+        NO_FAULT,
     );
     assert_eq!(
         (report.lost_sectors, report.kept_sectors, report.torn_writes),
@@ -105,15 +108,15 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
     };
     assert_eq!(survived.file, name("f"));
     let sectors = survived.sectors();
-    let told: Vec<_> = sectors
+    let reported: Vec<_> = sectors
         .iter()
         .map(|(index, bytes)| (*index, bytes[0]))
         .collect();
-    assert_eq!(told, [(1, b'y'), (2, b'z')]);
+    assert_eq!(reported, [(1, b'y'), (2, b'z')]);
     assert_eq!(
-        Disk::contents(disk.outcomes(), "f"),
+        Disk::contents(disk.after_power_loss(), "f"),
         ["ayz"],
-        "what survived is durable"
+        "the surviving sectors are durable"
     );
 }
 
@@ -121,11 +124,11 @@ fn a_power_loss_keeps_any_subset_of_unsynced_sectors() {
 fn each_file_keeps_its_own_subset() {
     let mut disk = disk(&[("f", "a"), ("g", "a")]);
     disk.all([write("f", 0, "b"), write("g", 0, "b")]);
-    assert_eq!(disk.outcomes().len(), 4);
+    assert_eq!(disk.after_power_loss().len(), 4);
 }
 
 #[test]
-fn keeping_everything_is_a_kill() {
+fn power_loss_can_keep_every_change() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([
         write("f", 0, "bc"),
@@ -133,8 +136,8 @@ fn keeping_everything_is_a_kill() {
         DiskOp::Create(name("f")),
     ]);
     disk.submit(write("g", 2, "d"));
-    let report = disk.lose_power(Keep::Everything, &mut Script::default(), NOBODY);
-    assert_eq!(disk.seen(), files(&[("f", ""), ("g", "bcd")]));
+    let report = disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
+    assert_eq!(disk.visible(), files(&[("f", ""), ("g", "bcd")]));
     assert_eq!(
         (report.lost_sectors, report.lost_lengths, report.lost_names),
         (0, 0, 0)
@@ -142,26 +145,26 @@ fn keeping_everything_is_a_kill() {
 }
 
 #[test]
-fn sectors_that_are_written_as_they_were_are_not_lost() {
+fn sector_rewritten_with_equal_content_is_not_counted() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "a")]);
     let report = disk
         .clone()
-        .lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+        .lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(report.lost_sectors, 0);
-    let report = disk.lose_power(Keep::Everything, &mut Script::default(), NOBODY);
+    let report = disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!((report.kept_sectors, report.survived.len()), (0, 0));
 }
 
 #[test]
-fn the_length_is_durable_or_new() {
+fn power_loss_keeps_the_old_or_the_new_length() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 1, "bc")]);
     assert_eq!(
-        Disk::contents(disk.outcomes(), "f"),
+        Disk::contents(disk.after_power_loss(), "f"),
         ["a", "a..", "a.c", "ab.", "abc"]
     );
-    let report = disk.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    let report = disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!((report.lost_lengths, report.lost_sectors), (1, 2));
 }
 
@@ -169,10 +172,10 @@ fn the_length_is_durable_or_new() {
 fn an_unsynced_truncation_may_be_undone() {
     let mut disk = disk(&[("f", "abc")]);
     disk.all([truncate("f", SECTOR_BYTES)]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["a", "abc"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["a", "abc"]);
     disk.all([truncate("f", 3 * SECTOR_BYTES)]);
     assert_eq!(
-        Disk::contents(disk.outcomes(), "f"),
+        Disk::contents(disk.after_power_loss(), "f"),
         ["a..", "a.c", "ab.", "abc"]
     );
     disk.all([
@@ -181,24 +184,24 @@ fn an_unsynced_truncation_may_be_undone() {
         write("f", 2, "d"),
         sync("f"),
     ]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["a.d"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["a.d"]);
 }
 
 #[test]
-fn a_failed_write_lands_as_any_subset() {
+fn failed_write_applies_any_subset_of_its_sectors() {
     let mut seen = BTreeSet::new();
-    every(|script| {
+    for_all_decisions(|script| {
         let mut disk = disk(&[("f", "ab")]);
         let ticket = disk.submit(write("f", 0, "xy"));
-        let completion = disk.complete(ticket, IO, script, NOBODY);
+        let completion = disk.complete(ticket, IO, script, NO_FAULT);
         assert_eq!(completion.result, Err(DiskError::Io));
-        let landed = disk.seen()["f"]
+        let landed = disk.visible()["f"]
             .bytes()
             .filter(|byte| b"xy".contains(byte))
             .count();
         assert_eq!(completion.spoiled as usize, 2 - landed);
-        assert_eq!(disk.kept(), files(&[("f", "ab")]));
-        seen.insert(disk.seen()["f"].clone());
+        assert_eq!(disk.durable(), files(&[("f", "ab")]));
+        seen.insert(disk.visible()["f"].clone());
     });
     assert_eq!(
         seen.into_iter().collect::<Vec<_>>(),
@@ -207,28 +210,28 @@ fn a_failed_write_lands_as_any_subset() {
 }
 
 #[test]
-fn what_is_beyond_the_length_that_survives_is_gone() {
-    let mut disk = Disk::formatted(&[(name("f"), vec![b'a'; 700])], ROOM);
+fn data_beyond_the_surviving_length_is_lost() {
+    let mut disk = Disk::formatted(&[(name("f"), vec![b'a'; 700])], CAPACITY);
     disk.all([write("f", 1, "b")]);
     disk.lose_power(
         Keep::Any,
-        &mut Script {
+        &mut ScriptedChoices {
             answers: vec![2, 0, 1],
-            ..Script::default()
+            ..ScriptedChoices::default()
         },
-        NOBODY,
+        NO_FAULT,
     );
-    assert_eq!(disk.seen(), files(&[("f", "ab+188")]));
+    assert_eq!(disk.visible(), files(&[("f", "ab+188")]));
     disk.all([truncate("f", 2 * SECTOR_BYTES)]);
     assert!(
-        disk.peek(name("f")).expect("it is there")[700..]
+        disk.peek(name("f")).expect("the file exists")[700..]
             .iter()
             .all(|byte| *byte == 0)
     );
 }
 
 #[test]
-fn what_a_synced_length_cut_off_never_comes_back() {
+fn durably_truncated_data_never_comes_back() {
     let mut disk = disk(&[("f", "ab")]);
     disk.all([truncate("f", 700)]);
     let ticket = disk.submit(sync("f"));
@@ -240,13 +243,13 @@ fn what_a_synced_length_cut_off_never_comes_back() {
     ]);
     disk.lose_power(
         Keep::Any,
-        &mut Script {
+        &mut ScriptedChoices {
             answers: vec![2, 1, 0],
-            ..Script::default()
+            ..ScriptedChoices::default()
         },
-        NOBODY,
+        NO_FAULT,
     );
-    let content = disk.peek(name("f")).expect("it is there");
+    let content = disk.peek(name("f")).expect("the file exists");
     assert_eq!(content.len(), 1024);
     assert!(
         content[512..700].iter().all(|byte| *byte == b'b')

@@ -1,9 +1,9 @@
-//! What a sync covers, when it succeeds and when it fails.
+//! Tests of the effects of successful and failed fsyncs.
 
 use super::*;
 
 #[test]
-fn a_sync_covers_what_was_complete_when_it_was_submitted() {
+fn fsync_covers_writes_completed_before_submission() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "b")]);
     let late = disk.submit(write("f", 1, "c"));
@@ -11,12 +11,12 @@ fn a_sync_covers_what_was_complete_when_it_was_submitted() {
     disk.end(late, Fate::Ok);
     disk.all([write("f", 2, "d")]);
     assert_eq!(disk.end(ticket, Fate::Ok).result, Ok(DiskOk::Done));
-    assert_eq!(disk.kept(), files(&[("f", "b")]));
-    assert_eq!(disk.seen(), files(&[("f", "bcd")]));
+    assert_eq!(disk.durable(), files(&[("f", "b")]));
+    assert_eq!(disk.visible(), files(&[("f", "bcd")]));
 }
 
 #[test]
-fn a_sector_that_changes_under_a_sync_is_durable_as_it_was() {
+fn fsync_persists_the_old_version_of_a_concurrently_written_sector() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "b")]);
     let ticket = disk.submit(sync("f"));
@@ -24,27 +24,27 @@ fn a_sector_that_changes_under_a_sync_is_durable_as_it_was() {
     let synced = disk
         .end(ticket, Fate::Ok)
         .synced
-        .expect("a sync that succeeded");
+        .expect("the fsync succeeded");
     assert_eq!(synced.sectors()[..], [(0, &*sectors("b"))]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["b", "c"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["b", "c"]);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["c"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
 }
 
 #[test]
-fn a_file_that_is_cut_off_under_a_sync_is_durable_as_it_was() {
+fn fsync_persists_the_old_content_of_a_concurrently_truncated_file() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "bc")]);
     let ticket = disk.submit(sync("f"));
     disk.all([truncate("f", 0)]);
     disk.end(ticket, Fate::Ok);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["", "bc"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["", "bc"]);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), [""]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), [""]);
 }
 
 #[test]
-fn a_write_under_a_sync_of_what_cut_it_off_is_durable_after_its_own() {
+fn write_during_the_fsync_of_a_truncation_is_durable_after_its_own_fsync() {
     let mut disk = disk(&[("f", "ab")]);
     disk.all([truncate("f", 0)]);
     let first = disk.submit(sync("f"));
@@ -53,11 +53,11 @@ fn a_write_under_a_sync_of_what_cut_it_off_is_durable_after_its_own() {
     disk.all([truncate("f", 0)]);
     disk.end(first, Fate::Ok);
     disk.end(second, Fate::Ok);
-    assert_eq!(disk.kept(), files(&[("f", ".c")]));
+    assert_eq!(disk.durable(), files(&[("f", ".c")]));
 }
 
 #[test]
-fn a_failed_sync_leaves_what_reads_as_new_and_is_not_on_the_media() {
+fn failed_fsync_leaves_data_visible_but_not_durable() {
     let mut disk = disk(&[("f", "ab")]);
     disk.all([write("f", 0, "x")]);
     let ticket = disk.submit(sync("f"));
@@ -67,54 +67,63 @@ fn a_failed_sync_leaves_what_reads_as_new_and_is_not_on_the_media() {
         (failed.result, failed.spoiled, failed.synced.is_none()),
         (Err(DiskError::Io), 1, true)
     );
-    assert_eq!(disk.seen(), files(&[("f", "xy")]));
+    assert_eq!(disk.visible(), files(&[("f", "xy")]));
     disk.all([sync("f")]);
     assert_eq!(
-        Disk::contents(disk.outcomes(), "f"),
+        Disk::contents(disk.after_power_loss(), "f"),
         ["ay"],
-        "the next sync covers only what came after"
+        "the next fsync covers only later writes"
     );
     let mut again = disk.clone();
     again.all([write("f", 0, "x"), sync("f")]);
     assert_eq!(
-        Disk::contents(again.outcomes(), "f"),
+        Disk::contents(again.after_power_loss(), "f"),
         ["xy"],
-        "unless it is written again"
+        "a rewritten sector is covered again"
     );
-    disk.kill(&mut Script::default(), NOBODY);
+    disk.kill(&mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(
-        disk.seen(),
+        disk.visible(),
         files(&[("f", "xy")]),
-        "a kill does not show it"
+        "a kill does not reveal the loss"
     );
-    let report = disk.lose_power(Keep::Everything, &mut Script::default(), NOBODY);
+    let report = disk.lose_power(Keep::Everything, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!((report.lost_sectors, report.torn_writes), (1, 0));
-    assert_eq!(disk.seen(), files(&[("f", "ay")]));
+    assert_eq!(disk.visible(), files(&[("f", "ay")]));
 }
 
-/// Everything that a sync under way may leave when it fails: what the media holds, and what is seen.
+/// Returns every pair of durable and visible content that a failure of this fsync can leave.
 fn failures(before: &Disk, ticket: Ticket) -> BTreeSet<(String, String)> {
     let mut found = BTreeSet::new();
-    let media = |disk: &Disk| disk.kept()["f"].clone();
+    let media = |disk: &Disk| disk.durable()["f"].clone();
     let old = media(before);
-    every(|script| {
+    for_all_decisions(|script| {
         let mut disk = before.clone();
-        let failed = disk.complete(ticket, IO, script, NOBODY);
-        let (landed, seen) = (media(&disk), disk.seen()["f"].clone());
-        let mut told: Vec<char> = old.chars().collect();
+        let failed = disk.complete(ticket, IO, script, NO_FAULT);
+        let (landed, seen) = (media(&disk), disk.visible()["f"].clone());
+        let mut reported: Vec<char> = old.chars().collect();
         if let Some(synced) = &failed.synced {
-            let length = synced.length().unwrap_or(told.len() as u64 * SECTOR_BYTES);
-            told.resize(usize::try_from(length / SECTOR_BYTES).expect("a few"), '.');
+            let length = synced
+                .length()
+                .unwrap_or(reported.len() as u64 * SECTOR_BYTES);
+            reported.resize(
+                usize::try_from(length / SECTOR_BYTES).expect("the file is small"),
+                '.',
+            );
             for (sector, bytes) in synced.sectors() {
-                told[sector as usize] = char::from(bytes[0]);
+                reported[sector as usize] = char::from(bytes[0]);
             }
         }
-        assert_eq!(told.into_iter().collect::<String>(), landed, "what is told");
+        assert_eq!(
+            reported.into_iter().collect::<String>(),
+            landed,
+            "the completion must report the durable changes"
+        );
         disk.all([sync("f")]);
         assert_eq!(
             media(&disk),
             landed,
-            "no later sync writes what did not land"
+            "a later fsync must not write the stranded sectors"
         );
         found.insert((landed, seen));
     });
@@ -122,7 +131,7 @@ fn failures(before: &Disk, ticket: Ticket) -> BTreeSet<(String, String)> {
 }
 
 #[test]
-fn a_failed_sync_lands_any_part_and_the_rest_reads_as_new_or_as_old() {
+fn failed_fsync_persists_any_subset_and_the_rest_reads_as_new_or_old() {
     let mut disk = disk(&[("f", "ab")]);
     disk.all([write("f", 0, "xy")]);
     let ticket = disk.submit(sync("f"));
@@ -136,7 +145,7 @@ fn a_failed_sync_lands_any_part_and_the_rest_reads_as_new_or_as_old() {
 }
 
 #[test]
-fn what_the_length_on_the_media_does_not_reach_does_not_land() {
+fn failed_fsync_persists_nothing_beyond_the_durable_length() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 1, "b")]);
     let ticket = disk.submit(sync("f"));
@@ -152,7 +161,7 @@ fn what_the_length_on_the_media_does_not_reach_does_not_land() {
 }
 
 #[test]
-fn nothing_is_dropped_while_another_sync_is_under_way() {
+fn failed_fsync_evicts_nothing_while_another_is_in_flight() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "b")]);
     disk.submit(sync("f"));
@@ -165,34 +174,34 @@ fn nothing_is_dropped_while_another_sync_is_under_way() {
 }
 
 #[test]
-fn a_failed_sync_strands_the_length_too() {
+fn failed_fsync_also_marks_the_length_clean() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 1, "bc")]);
     let ticket = disk.submit(sync("f"));
     disk.end(ticket, IO);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["a"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["a"]);
     disk.all([write("f", 1, "b"), sync("f")]);
     assert_eq!(
-        Disk::contents(disk.outcomes(), "f"),
+        Disk::contents(disk.after_power_loss(), "f"),
         ["ab."],
-        "a write that is synced is within the length"
+        "the durable length must include a synced write"
     );
 }
 
 #[test]
-fn a_sector_that_changed_under_a_failed_sync_is_still_due() {
+fn sector_rewritten_during_a_failed_fsync_stays_dirty() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "b")]);
     let ticket = disk.submit(sync("f"));
     disk.all([write("f", 0, "c")]);
     assert_eq!(disk.end(ticket, IO).spoiled, 0);
     disk.all([sync("f")]);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), ["c"]);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
 }
 
 #[test]
-fn two_syncs_under_way_do_not_undo_each_other() {
+fn concurrent_fsyncs_do_not_undo_each_other() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([write("f", 0, "bb")]);
     let first = disk.submit(sync("f"));
@@ -203,21 +212,21 @@ fn two_syncs_under_way_do_not_undo_each_other() {
         disk = other.clone();
         disk.end(one, Fate::Ok);
         disk.end(two, Fate::Ok);
-        assert_eq!(Disk::contents(disk.outcomes(), "f"), ["c"]);
+        assert_eq!(Disk::contents(disk.after_power_loss(), "f"), ["c"]);
     }
     let third = other.submit(sync("f"));
     other.end(second, IO);
     other.end(third, Fate::Ok);
     other.end(first, Fate::Ok);
     assert_eq!(
-        Disk::contents(other.outcomes(), "f"),
+        Disk::contents(other.after_power_loss(), "f"),
         ["bb"],
-        "what failed for one sync is not brought back by another that covers the same"
+        "a concurrent fsync must not write a version that another fsync failed to write"
     );
 }
 
 #[test]
-fn a_sync_tells_what_became_durable_under_the_present_name() {
+fn fsync_reports_its_changes_under_the_current_name() {
     let mut disk = disk(&[]);
     disk.all([
         DiskOp::Create(name("tmp")),
@@ -229,7 +238,7 @@ fn a_sync_tells_what_became_durable_under_the_present_name() {
     let synced = disk
         .end(ticket, Fate::Ok)
         .synced
-        .expect("a sync that succeeded");
+        .expect("the fsync succeeded");
     assert_eq!((synced.file, synced.length()), (name("log"), Some(1536)));
     assert_eq!(
         synced.sectors()[..],
@@ -239,12 +248,12 @@ fn a_sync_tells_what_became_durable_under_the_present_name() {
     let synced = disk
         .end(ticket, Fate::Ok)
         .synced
-        .expect("a sync that succeeded");
+        .expect("the fsync succeeded");
     assert_eq!((synced.sectors().len(), synced.length()), (0, None));
 }
 
 #[test]
-fn what_was_synced_last_is_no_file_that_took_its_place() {
+fn last_synced_follows_renames_and_ignores_a_reused_file_id() {
     let mut disk = disk(&[]);
     disk.all([DiskOp::Create(name("a")), write("a", 0, "a"), sync("a")]);
     assert_eq!(disk.last_synced(), Some(name("a")));
@@ -256,11 +265,11 @@ fn what_was_synced_last_is_no_file_that_took_its_place() {
     disk.all([sync("c")]);
     disk.lose_everything();
     disk.all([DiskOp::Create(name("d"))]);
-    assert_eq!(disk.last_synced(), None, "the disk is another one");
+    assert_eq!(disk.last_synced(), None, "the disk was replaced");
 }
 
 #[test]
-fn what_lands_of_a_failure_can_be_named() {
+fn listed_survivors_reproduce_every_outcome_of_a_failure() {
     let mut unsynced = disk(&[("f", "ab")]);
     unsynced.all([write("f", 1, "xy")]);
     for op in [
@@ -274,21 +283,19 @@ fn what_lands_of_a_failure_can_be_named() {
         let ticket = disk.submit(op);
         let ends = |kept: Option<&[Loose]>| {
             let mut images = BTreeSet::new();
-            every(|script| {
+            for_all_decisions(|script| {
                 let mut disk = disk.clone();
                 if let Some(kept) = kept {
                     disk.fails_keeping(ticket, kept);
                 }
-                disk.complete(ticket, IO, script, NOBODY);
-                images.insert((image(disk.durable_image()), disk.seen()));
+                disk.complete(ticket, IO, script, NO_FAULT);
+                images.insert((image(disk.durable_image()), disk.visible()));
             });
             images
         };
         let (drawn, nothing) = (ends(None), ends(Some(&[])));
-        let things = disk.breakable(ticket);
-        let named: BTreeSet<_> = subsets(&things)
-            .flat_map(|kept| ends(Some(&kept)))
-            .collect();
+        let items = disk.breakable(ticket);
+        let named: BTreeSet<_> = subsets(&items).flat_map(|kept| ends(Some(&kept))).collect();
         assert_eq!(named, drawn);
         assert!(
             nothing

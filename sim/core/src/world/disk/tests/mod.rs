@@ -1,5 +1,5 @@
-//! The disk's promises, one test each. Where something is left open, all outcomes are enumerated:
-//! the set must be exact.
+//! Tests of the disk fault model. Where the model allows several outcomes, a test enumerates all
+//! random decisions and compares the exact set of outcomes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -17,14 +17,14 @@ mod name_durability;
 mod operations;
 mod optional_guarantees;
 
-/// Answers with a script, and with zeros after it; remembers the ranges that were asked for.
+/// Returns `answers` and then zeros as its decisions, and records the range of each draw.
 #[derive(Clone, Default)]
-struct Script {
+struct ScriptedChoices {
     answers: Vec<u64>,
     ranges: Vec<u64>,
 }
 
-impl Choices for Script {
+impl Choices for ScriptedChoices {
     fn draw(&mut self, _: Label, range: u64) -> u64 {
         self.ranges.push(range);
         let answer = self
@@ -34,7 +34,7 @@ impl Choices for Script {
             .unwrap_or(0);
         assert!(
             answer < range,
-            "the script answers {answer} where {range} things are open"
+            "the scripted decision {answer} is outside the range 0..{range}"
         );
         answer
     }
@@ -48,9 +48,9 @@ impl Choices for Script {
     }
 }
 
-/// Runs `run` under every sequence of answers.
-fn every(mut run: impl FnMut(&mut Script)) {
-    let mut script = Script::default();
+/// Calls `run` once for every possible sequence of decisions.
+fn for_all_decisions(mut run: impl FnMut(&mut ScriptedChoices)) {
+    let mut script = ScriptedChoices::default();
     loop {
         script.ranges.clear();
         run(&mut script);
@@ -69,18 +69,18 @@ fn every(mut run: impl FnMut(&mut Script)) {
     }
 }
 
-fn subsets(things: &[Loose]) -> impl Iterator<Item = Vec<Loose>> {
-    (0..1_u32 << things.len()).map(|set| {
-        let all = things.iter().enumerate();
+fn subsets(items: &[Loose]) -> impl Iterator<Item = Vec<Loose>> {
+    (0..1_u32 << items.len()).map(|set| {
+        let all = items.iter().enumerate();
         let kept = all.filter(|(at, _)| set >> at & 1 == 1);
-        kept.map(|(_, thing)| *thing).collect()
+        kept.map(|(_, item)| *item).collect()
     })
 }
 
 type Image = BTreeMap<String, String>;
 
-/// An image with each sector as one character (`.` for zeros), and `+n` for n bytes beyond whole
-/// sectors.
+/// Renders each sector as one character (`.` for zeros). The suffix `+n` means that the last sector
+/// has only n bytes.
 fn image(bytes: BTreeMap<FileName, Vec<u8>>) -> Image {
     let text = |content: Vec<u8>| {
         let letter = |sector: &[u8]| {
@@ -111,7 +111,7 @@ fn files(files: &[(&str, &str)]) -> Image {
 }
 
 fn name(name: &str) -> FileName {
-    FileName::new(name).expect("a name")
+    FileName::new(name).expect("the name is valid")
 }
 
 fn sectors(text: &str) -> Arc<[u8]> {
@@ -154,8 +154,8 @@ fn sync(file: &str) -> DiskOp {
     DiskOp::Sync(name(file))
 }
 
-const ROOM: u64 = 1 << 20;
-const NOBODY: FaultAt = FaultAt::nobody(0);
+const CAPACITY: u64 = 1 << 20;
+const NO_FAULT: FaultAt = FaultAt::nobody(0);
 const IO: Fate = Fate::Fail(DiskError::Io);
 
 fn disk(files: &[(&str, &str)]) -> Disk {
@@ -163,12 +163,12 @@ fn disk(files: &[(&str, &str)]) -> Disk {
         .iter()
         .map(|(file, text)| (name(file), sectors(text).to_vec()))
         .collect();
-    Disk::formatted(&files, ROOM)
+    Disk::formatted(&files, CAPACITY)
 }
 
 impl Disk {
     fn end(&mut self, ticket: Ticket, fate: Fate) -> Completion {
-        self.complete(ticket, fate, &mut Script::default(), NOBODY)
+        self.complete(ticket, fate, &mut ScriptedChoices::default(), NO_FAULT)
     }
 
     fn run(&mut self, op: DiskOp) -> Result<DiskOk, DiskError> {
@@ -182,67 +182,75 @@ impl Disk {
         }
     }
 
-    fn seen(&self) -> Image {
+    fn visible(&self) -> Image {
         image(self.visible_image())
     }
 
-    /// What a power loss that keeps nothing leaves.
-    fn kept(&self) -> Image {
+    /// Returns the state after a power loss that keeps no unsynced change.
+    fn durable(&self) -> Image {
         let mut disk = self.clone();
-        disk.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
-        assert_eq!(disk.seen(), image(self.durable_image()));
-        disk.seen()
+        disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
+        assert_eq!(disk.visible(), image(self.durable_image()));
+        disk.visible()
     }
 
-    /// Everything that a power loss may leave.
-    fn outcomes(&self) -> BTreeSet<Image> {
+    /// Returns every state that a power loss can leave.
+    fn after_power_loss(&self) -> BTreeSet<Image> {
         let mut outcomes = BTreeSet::new();
-        every(|script| {
+        for_all_decisions(|script| {
             let mut disk = self.clone();
-            disk.lose_power(Keep::Any, script, NOBODY);
+            disk.lose_power(Keep::Any, script, NO_FAULT);
             assert_eq!(
-                disk.seen(),
+                disk.visible(),
                 image(disk.durable_image()),
-                "what is seen after a power loss is what the media holds"
+                "after a power loss, the visible state must equal the durable state"
             );
-            outcomes.insert(disk.seen());
+            outcomes.insert(disk.visible());
         });
-        let lose_power = |disk: &mut Self, kept: &[Loose], script: &mut Script| {
-            disk.lose_power(Kept::Those(kept), script, NOBODY);
+        let lose_power = |disk: &mut Self, kept: &[Loose], script: &mut ScriptedChoices| {
+            disk.lose_power(Kept::Those(kept), script, NO_FAULT);
         };
-        assert_eq!(self.named(&self.loose(), lose_power), outcomes, "by names");
+        assert_eq!(
+            self.after_each_subset(&self.loose(), lose_power),
+            outcomes,
+            "listed survivors must give the same states as random survivors"
+        );
         outcomes
     }
 
-    /// All that is left where each subset of these things is named to survive a death.
-    fn named(
+    /// Returns the states that `crash` leaves for each subset of `items` as the survivors.
+    fn after_each_subset(
         &self,
-        things: &[Loose],
-        dies: impl Fn(&mut Self, &[Loose], &mut Script),
+        items: &[Loose],
+        crash: impl Fn(&mut Self, &[Loose], &mut ScriptedChoices),
     ) -> BTreeSet<Image> {
         let mut outcomes = BTreeSet::new();
-        for kept in subsets(things) {
-            every(|script| {
+        for kept in subsets(items) {
+            for_all_decisions(|script| {
                 let mut disk = self.clone();
-                dies(&mut disk, &kept, script);
-                outcomes.insert(disk.seen());
+                crash(&mut disk, &kept, script);
+                outcomes.insert(disk.visible());
             });
         }
         outcomes
     }
 
-    /// Everything that may be seen after a kill.
-    fn kills(&self) -> BTreeSet<Image> {
+    /// Returns every visible state that a kill can leave.
+    fn after_kill(&self) -> BTreeSet<Image> {
         let mut outcomes = BTreeSet::new();
-        every(|script| {
+        for_all_decisions(|script| {
             let mut disk = self.clone();
-            disk.kill(script, NOBODY);
-            outcomes.insert(disk.seen());
+            disk.kill(script, NO_FAULT);
+            outcomes.insert(disk.visible());
         });
-        let kill = |disk: &mut Self, kept: &[Loose], script: &mut Script| {
-            disk.kill_keeping(Kept::Those(kept), script, NOBODY);
+        let kill = |disk: &mut Self, kept: &[Loose], script: &mut ScriptedChoices| {
+            disk.kill_keeping(Kept::Those(kept), script, NO_FAULT);
         };
-        assert_eq!(self.named(&self.landing(), kill), outcomes, "by names");
+        assert_eq!(
+            self.after_each_subset(&self.landing(), kill),
+            outcomes,
+            "listed survivors must give the same states as random survivors"
+        );
         outcomes
     }
 

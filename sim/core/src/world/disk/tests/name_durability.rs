@@ -1,36 +1,36 @@
-//! Names and their durability.
+//! Tests of the durability of creations, renames and removals.
 
 use super::*;
 
 #[test]
-fn a_sync_of_a_file_never_covers_names_and_one_of_the_directory_never_covers_bytes() {
+fn file_fsync_covers_no_names_and_directory_fsync_covers_no_data() {
     let mut disk = disk(&[]);
     disk.all([DiskOp::Create(name("f")), write("f", 0, "a"), sync("f")]);
-    assert_eq!(disk.kept(), files(&[]));
+    assert_eq!(disk.durable(), files(&[]));
     disk.all([write("f", 1, "b"), DiskOp::SyncDir]);
-    assert_eq!(disk.kept(), files(&[("f", "a")]));
+    assert_eq!(disk.durable(), files(&[("f", "a")]));
 }
 
 #[test]
-fn a_directory_sync_covers_what_was_complete_when_it_was_submitted() {
+fn directory_fsync_covers_operations_completed_before_submission() {
     let mut disk = disk(&[]);
     disk.all([DiskOp::Create(name("a"))]);
     let late = disk.submit(DiskOp::Create(name("b")));
     let ticket = disk.submit(DiskOp::SyncDir);
     disk.end(late, Fate::Ok);
     assert_eq!(disk.end(ticket, Fate::Ok).result, Ok(DiskOk::Done));
-    assert_eq!(disk.kept(), files(&[("a", "")]));
+    assert_eq!(disk.durable(), files(&[("a", "")]));
 }
 
 #[test]
-fn a_failed_directory_sync_leaves_the_names_to_the_next() {
+fn failed_directory_fsync_can_be_retried() {
     let mut disk = disk(&[]);
     disk.all([DiskOp::Create(name("a"))]);
     let ticket = disk.submit(DiskOp::SyncDir);
     assert_eq!(disk.end(ticket, IO).result, Err(DiskError::Io));
-    assert_eq!(disk.kept(), files(&[]));
+    assert_eq!(disk.durable(), files(&[]));
     disk.all([DiskOp::SyncDir]);
-    assert_eq!(disk.kept(), files(&[("a", "")]));
+    assert_eq!(disk.durable(), files(&[("a", "")]));
 }
 
 #[test]
@@ -38,21 +38,24 @@ fn each_rename_is_atomic() {
     let mut disk = disk(&[("log", "a"), ("tmp", "b")]);
     disk.all([rename("tmp", "log")]);
     let (before, after) = (files(&[("log", "a"), ("tmp", "b")]), files(&[("log", "b")]));
-    assert_eq!(disk.outcomes(), BTreeSet::from([before, after.clone()]));
+    assert_eq!(
+        disk.after_power_loss(),
+        BTreeSet::from([before, after.clone()])
+    );
     let report = disk
         .clone()
-        .lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+        .lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(
         (report.lost_names, report.returned_names),
         (1, 2),
-        "the name given up and the file that was replaced are back"
+        "the old name and the replaced file must both come back"
     );
     disk.all([DiskOp::SyncDir]);
-    assert_eq!(disk.outcomes(), BTreeSet::from([after]));
+    assert_eq!(disk.after_power_loss(), BTreeSet::from([after]));
 }
 
 #[test]
-fn a_file_that_was_prepared_and_renamed_has_one_name_or_none() {
+fn renamed_new_file_survives_with_at_most_one_name() {
     let mut disk = disk(&[]);
     disk.all([
         DiskOp::Create(name("tmp")),
@@ -67,7 +70,7 @@ fn a_file_that_was_prepared_and_renamed_has_one_name_or_none() {
         files(&[("log", "a")]),
         files(&[("old", "a")]),
     ];
-    assert_eq!(disk.outcomes(), BTreeSet::from(names));
+    assert_eq!(disk.after_power_loss(), BTreeSet::from(names));
 }
 
 #[test]
@@ -75,18 +78,18 @@ fn a_removed_file_may_come_back() {
     let mut disk = disk(&[("f", "a")]);
     disk.all([DiskOp::Remove(name("f"))]);
     assert_eq!(
-        disk.outcomes(),
+        disk.after_power_loss(),
         BTreeSet::from([files(&[]), files(&[("f", "a")])])
     );
     let mut back = disk.clone();
-    let report = back.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    let report = back.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!((report.lost_names, report.returned_names), (1, 1));
     assert_eq!(back.used(), 2 * SECTOR_BYTES);
     disk.all([DiskOp::SyncDir]);
-    assert_eq!(disk.outcomes(), BTreeSet::from([files(&[])]));
+    assert_eq!(disk.after_power_loss(), BTreeSet::from([files(&[])]));
     assert!(
         disk.files.iter().all(Option::is_none),
-        "and is forgotten when it cannot"
+        "a durably removed file must be freed"
     );
 }
 
@@ -99,7 +102,7 @@ fn a_file_that_was_not_removed_is_never_without_a_name() {
         rename("tmp", "b"),
         DiskOp::Create(name("tmp")),
     ]);
-    for outcome in disk.outcomes() {
+    for outcome in disk.after_power_loss() {
         let contents: BTreeSet<&str> = outcome
             .values()
             .map(String::as_str)
@@ -110,9 +113,9 @@ fn a_file_that_was_not_removed_is_never_without_a_name() {
 }
 
 #[test]
-fn a_name_that_a_power_loss_took_is_not_found() {
+fn name_lost_in_a_power_loss_is_not_found() {
     let mut disk = disk(&[]);
     disk.all([DiskOp::Create(name("f")), write("f", 0, "a")]);
-    disk.lose_power(Keep::Nothing, &mut Script::default(), NOBODY);
+    disk.lose_power(Keep::Nothing, &mut ScriptedChoices::default(), NO_FAULT);
     assert_eq!(disk.run(write("f", 0, "b")), Err(DiskError::NotFound));
 }

@@ -1,25 +1,25 @@
-//! Results, errors, room and copies.
+//! Tests of the results and errors of operations, of capacity, and of cloning.
 
 use super::*;
 
 #[test]
-fn a_truncation_drops_and_growing_fills_with_zeros() {
+fn truncation_discards_data_and_growth_appends_zeros() {
     let mut disk = disk(&[("f", "abc")]);
     disk.all([truncate("f", 700)]);
-    assert_eq!(disk.seen(), files(&[("f", "ab+188")]));
+    assert_eq!(disk.visible(), files(&[("f", "ab+188")]));
     disk.all([truncate("f", 3 * SECTOR_BYTES)]);
-    let content = disk.peek(name("f")).expect("it is there");
+    let content = disk.peek(name("f")).expect("the file exists");
     assert!(
         content[512..700].iter().all(|byte| *byte == b'b')
             && content[700..].iter().all(|byte| *byte == 0)
     );
-    assert_eq!(disk.kept(), files(&[("f", "abc")]));
+    assert_eq!(disk.durable(), files(&[("f", "abc")]));
     disk.all([sync("f")]);
     assert_eq!(disk.durable_image()[&name("f")], content);
 }
 
 #[test]
-fn other_operations_that_fail_have_done_nothing() {
+fn failed_operations_can_have_no_effect() {
     let mut disk = disk(&[("f", "ab")]);
     for op in [
         truncate("f", 0),
@@ -37,11 +37,11 @@ fn other_operations_that_fail_have_done_nothing() {
         disk.end(ticket, Fate::Fail(DiskError::NoSpace)).result,
         Err(DiskError::NoSpace)
     );
-    assert_eq!(disk.seen(), files(&[("f", "ab")]));
+    assert_eq!(disk.visible(), files(&[("f", "ab")]));
 }
 
 #[test]
-fn a_full_disk_refuses_to_write_where_nothing_was_and_nothing_else() {
+fn full_disk_refuses_only_writes_to_new_sectors() {
     let mut disk = disk(&[("f", "ab")]);
     disk.set_full(true);
     disk.all([
@@ -52,7 +52,7 @@ fn a_full_disk_refuses_to_write_where_nothing_was_and_nothing_else() {
     for op in [write("g", 0, "x"), write("f", 1, "xy")] {
         assert_eq!(disk.run(op), Err(DiskError::NoSpace));
     }
-    assert_eq!(disk.seen(), files(&[("f", "ab."), ("g", "..")]));
+    assert_eq!(disk.visible(), files(&[("f", "ab."), ("g", "..")]));
     disk.all([
         write("f", 0, "xy"),
         sync("f"),
@@ -66,16 +66,16 @@ fn a_full_disk_refuses_to_write_where_nothing_was_and_nothing_else() {
 }
 
 #[test]
-fn a_write_that_is_refused_lands_up_to_some_sector() {
+fn write_refused_for_space_applies_a_prefix() {
     let mut seen = BTreeSet::new();
-    every(|script| {
+    for_all_decisions(|script| {
         let mut disk = disk(&[]);
         disk.all([DiskOp::Create(name("f")), truncate("f", 4 * SECTOR_BYTES)]);
         disk.set_full(true);
         let ticket = disk.submit(write("f", 1, "xyz"));
-        let completion = disk.complete(ticket, Fate::Ok, script, NOBODY);
+        let completion = disk.complete(ticket, Fate::Ok, script, NO_FAULT);
         assert_eq!(completion.result, Err(DiskError::NoSpace));
-        seen.insert(disk.seen()["f"].clone());
+        seen.insert(disk.visible()["f"].clone());
     });
     assert_eq!(
         seen.into_iter().collect::<Vec<_>>(),
@@ -84,7 +84,7 @@ fn a_write_that_is_refused_lands_up_to_some_sector() {
 }
 
 #[test]
-fn whether_there_is_room_is_decided_at_completion() {
+fn free_space_is_checked_at_completion() {
     let mut disk = disk(&[("f", "ab")]);
     let ticket = disk.submit(write("f", 2, "c"));
     disk.set_full(true);
@@ -92,7 +92,7 @@ fn whether_there_is_room_is_decided_at_completion() {
 }
 
 #[test]
-fn the_capacity_counts_names_and_what_was_written() {
+fn names_and_written_sectors_count_against_the_capacity() {
     let mut disk = Disk::formatted(&[(name("f"), vec![1; 600])], 6 * SECTOR_BYTES);
     assert_eq!(disk.used(), 3 * SECTOR_BYTES);
     disk.all([DiskOp::Create(name("g")), truncate("g", 4 * SECTOR_BYTES)]);
@@ -125,7 +125,7 @@ fn the_capacity_counts_names_and_what_was_written() {
 }
 
 #[test]
-fn where_room_is_reserved_a_length_is_refused_and_no_write_within_one() {
+fn with_preallocation_a_full_disk_refuses_growth_but_not_writes() {
     let mut disk = disk(&[]);
     disk.set_reserving(true);
     disk.all([DiskOp::Create(name("f")), truncate("f", 3 * SECTOR_BYTES)]);
@@ -137,7 +137,7 @@ fn where_room_is_reserved_a_length_is_refused_and_no_write_within_one() {
 }
 
 #[test]
-fn names_are_missing_or_taken() {
+fn missing_and_existing_names_give_errors() {
     let mut disk = disk(&[("f", "a")]);
     assert_eq!(disk.run(DiskOp::Create(name("f"))), Err(DiskError::Exists));
     let gone = [
@@ -155,7 +155,7 @@ fn names_are_missing_or_taken() {
 }
 
 #[test]
-fn an_operation_is_about_the_file_that_had_the_name_when_it_was_submitted() {
+fn file_name_is_resolved_at_submission() {
     let mut disk = disk(&[("f", "a")]);
     let (one, two) = (
         disk.submit(write("f", 0, "b")),
@@ -163,10 +163,10 @@ fn an_operation_is_about_the_file_that_had_the_name_when_it_was_submitted() {
     );
     disk.all([rename("f", "g"), DiskOp::Create(name("f"))]);
     disk.end(one, Fate::Ok);
-    assert_eq!(disk.seen(), files(&[("f", ""), ("g", "b")]));
+    assert_eq!(disk.visible(), files(&[("f", ""), ("g", "b")]));
     disk.all([DiskOp::Remove(name("g")), DiskOp::SyncDir]);
     assert_eq!(disk.end(two, Fate::Ok).result, Ok(DiskOk::Done));
-    assert_eq!(disk.seen(), files(&[("f", "")]));
+    assert_eq!(disk.visible(), files(&[("f", "")]));
 }
 
 #[test]
@@ -193,14 +193,14 @@ fn reads_see_completed_writes_and_end_with_the_file() {
 }
 
 #[test]
-fn a_copy_goes_on_independently() {
+fn clone_is_independent() {
     let mut disk = disk(&[("f", "ab")]);
     disk.all([write("f", 0, "x")]);
     let mut copy = disk.clone();
     copy.all([write("f", 1, "y"), sync("f")]);
     assert_eq!(
-        (disk.seen(), disk.kept()),
+        (disk.visible(), disk.durable()),
         (files(&[("f", "xb")]), files(&[("f", "ab")]))
     );
-    assert_eq!(copy.kept(), files(&[("f", "xy")]));
+    assert_eq!(copy.durable(), files(&[("f", "xy")]));
 }

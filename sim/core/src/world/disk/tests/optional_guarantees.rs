@@ -1,8 +1,8 @@
-//! What a disk keeps for somebody who relies on more than sectors and syncs of the directory.
+//! Tests of the optional guarantees: atomic blocks and journaled names.
 
 use super::*;
 
-/// A disk whose blocks of two sectors are atomic.
+/// Returns a disk with atomic blocks of two sectors.
 fn in_pairs(files: &[(&str, &str)]) -> Disk {
     let mut disk = disk(files);
     disk.write_in_blocks_of(4096);
@@ -18,26 +18,26 @@ fn atomic_blocks_survive_whole_or_not_at_all() {
     let mut disk = in_pairs(&[("f", "abcdef")]);
     disk.submit(write("f", 1, "xyz"));
     let halves = ["abcdef", "abyzef", "axcdef", "axyzef"];
-    assert_eq!(Disk::contents(disk.kills(), "f"), halves);
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), halves);
-    disk.kill(&mut Script::default(), NOBODY);
+    assert_eq!(Disk::contents(disk.after_kill(), "f"), halves);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), halves);
+    disk.kill(&mut ScriptedChoices::default(), NO_FAULT);
     disk.all([write("f", 0, "uvw")]);
     let halves = ["abcdef", "abwdef", "uvcdef", "uvwdef"];
-    assert_eq!(Disk::contents(disk.outcomes(), "f"), halves);
+    assert_eq!(Disk::contents(disk.after_power_loss(), "f"), halves);
 }
 
 #[test]
-fn atomic_blocks_fail_whole() {
+fn failed_write_or_fsync_never_tears_an_atomic_block() {
     for op in [write("f", 0, "wxyz"), sync("f")] {
         let mut before = in_pairs(&[("f", "abcd")]);
         if op == sync("f") {
             before.all([write("f", 0, "wxyz")]);
         }
         let ticket = before.submit(op);
-        every(|script| {
+        for_all_decisions(|script| {
             let mut disk = before.clone();
-            disk.complete(ticket, IO, script, NOBODY);
-            for image in [disk.seen(), disk.kept()] {
+            disk.complete(ticket, IO, script, NO_FAULT);
+            for image in [disk.visible(), disk.durable()] {
                 let content = &image["f"];
                 let whole = ["abcd", "abyz", "wxcd", "wxyz"].contains(&content.as_str());
                 assert!(whole, "{content}");
@@ -47,7 +47,7 @@ fn atomic_blocks_fail_whole() {
 }
 
 #[test]
-fn a_journal_of_names_keeps_their_order() {
+fn journaled_name_operations_survive_in_order() {
     let mut disk = disk(&[("old", "a")]);
     disk.keep(Disks {
         journaled: true,
@@ -65,20 +65,24 @@ fn a_journal_of_names_keeps_their_order() {
         files(&[("last", ""), ("new", "")]),
     ];
     let all = [none, one.clone(), two.clone(), three.clone()];
-    assert_eq!(disk.outcomes(), BTreeSet::from(all));
+    assert_eq!(disk.after_power_loss(), BTreeSet::from(all));
     disk.all([sync("new")]);
     let rest = [one, two, three.clone()];
     assert_eq!(
-        disk.outcomes(),
+        disk.after_power_loss(),
         BTreeSet::from(rest),
-        "its own and no later"
+        "an fsync commits its file's creation, but no later operation"
     );
     disk.all([sync("last")]);
-    assert_eq!(disk.outcomes(), BTreeSet::from([three]), "and all before");
+    assert_eq!(
+        disk.after_power_loss(),
+        BTreeSet::from([three]),
+        "an fsync commits all earlier operations"
+    );
 }
 
 #[test]
-fn a_sync_covers_the_names_that_were_complete_when_it_was_submitted() {
+fn journaled_fsync_covers_name_operations_completed_before_submission() {
     let mut disk = disk(&[("tmp", "a")]);
     disk.keep(Disks {
         journaled: true,
@@ -87,10 +91,10 @@ fn a_sync_covers_the_names_that_were_complete_when_it_was_submitted() {
     let ticket = disk.submit(sync("tmp"));
     disk.all([rename("tmp", "log")]);
     disk.end(ticket, Fate::Ok);
-    assert_eq!(disk.kept(), files(&[("tmp", "a")]));
+    assert_eq!(disk.durable(), files(&[("tmp", "a")]));
     let ticket = disk.submit(sync("log"));
     disk.end(ticket, IO);
-    assert_eq!(disk.kept(), files(&[("tmp", "a")]));
+    assert_eq!(disk.durable(), files(&[("tmp", "a")]));
     disk.all([sync("log")]);
-    assert_eq!(disk.kept(), files(&[("log", "a")]));
+    assert_eq!(disk.durable(), files(&[("log", "a")]));
 }
