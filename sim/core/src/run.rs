@@ -1,10 +1,8 @@
-//! One run: the whole way from a plan to a verdict.
+//! Executes one plan and returns its verdict. The [crate documentation](crate) lists the phases.
 //!
-//! Chaos (until the heal, and until the script is done), heal, progress, the closing audit, the
-//! checkers' last word. At sampled acknowledgements of the chaos the last-quorum audit forks off.
-//! A run is a value, `course::Run`: at every event it can be copied, or go another way.
-//! The digest, and all counts, are taken before anything that depends on how closely the subject is
-//! watched.
+//! A run is a value (`course::Run`): it can be copied before any event and continued under other
+//! random decisions. Its digest and counters are fixed before any phase whose length depends on
+//! instrumentation, so they are the same at every [`ProbeLevel`].
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -56,7 +54,7 @@ mod recovery;
 pub use course::ACCOUNTED_BYTES_MAX;
 use course::{Frozen, Run};
 
-/// The oracle of a plan's seed.
+/// Returns the source of random decisions for the plan's strategy and seed.
 fn oracle(plan: &Plan) -> Box<dyn Choices> {
     match plan.strategy {
         Strategy::Random | Strategy::Branching => Box::new(Seeded::new(plan.seed)),
@@ -64,43 +62,44 @@ fn oracle(plan: &Plan) -> Box<dyn Choices> {
     }
 }
 
-/// What is kept of what happens in a run.
+/// The artifacts that a run records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Recording {
-    /// Nothing.
+    /// Only the result record.
     #[default]
     Nothing,
-    /// The history and the tale.
+    /// The client history and the event log.
     Story,
-    /// The history, and what a page is drawn from.
+    /// The client history and the data for the HTML report.
     Page,
-    /// All of it.
+    /// The client history, the event log and the data for the HTML report.
     Everything,
 }
 
-/// What a run is a function of, beside the build.
+/// The inputs of a run. Together with the build, they determine its outcome.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RunSpec {
-    /// The explicit plan, with the seed of the choices in it.
+    /// The plan, including the seed of all random decisions.
     pub plan: Plan,
-    /// The subject's name in the catalog.
+    /// The catalog name of the system under test.
     pub subject: String,
-    /// The planted bug's name.
+    /// The name of the bug to inject, if any.
     pub bug: Option<String>,
-    /// How much to look into the subject. Never changes the digest.
+    /// How much instrumentation the system under test runs with. Never changes the digest.
     pub probe: ProbeLevel,
-    /// Which checkers judge.
+    /// Whether all checks run, or only the black-box checks.
     pub checks: Checks,
-    /// Who of them judges.
+    /// Restricts the checks further, by name.
     pub jury: Jury,
-    /// What to keep of what happened. Never changes the digest.
+    /// The artifacts to record. Never changes the digest.
     pub record: Recording,
-    /// So many times the subject's own patience: 1, but for whoever asks whether it is merely slow.
+    /// Multiplies the liveness timeouts, on top of the multiplier that the system under test
+    /// declares. Normally 1; a larger value distinguishes a slow engine from a stuck engine.
     pub patience: u64,
 }
 
 impl RunSpec {
-    /// A run of the engine under development, as it is, that everybody judges.
+    /// Creates a run of the default system under test, with all checks and no injected bug.
     #[must_use]
     pub fn new(plan: Plan) -> Self {
         Self {
@@ -115,7 +114,7 @@ impl RunSpec {
         }
     }
 
-    /// What its processes are started with.
+    /// Returns the configuration that each replica's process starts with.
     pub fn setup(&self) -> Setup {
         Setup {
             cluster: CLUSTER,
@@ -126,14 +125,15 @@ impl RunSpec {
         }
     }
 
-    /// How many times as long as usual this subject may take.
+    /// Returns the total multiplier of the liveness timeouts for `subject`, at least 1.
     fn patience_for(&self, subject: &dyn Subject) -> u64 {
         self.patience
             .saturating_mul(subject.patience().into())
             .max(1)
     }
 
-    /// The plan as this subject is run by it: with its patience, and one of its quorums in the core.
+    /// Returns the plan adapted to `subject`: liveness timeouts are multiplied, and the core is
+    /// enlarged until it contains one of the quorums that `subject` declares.
     pub fn plan_for(&self, subject: &dyn Subject) -> Plan {
         let mut plan = self.plan.patient(self.patience_for(subject));
         plan.heal_too(short_of(&subject.quorums(&self.setup()), &plan.heal.core));
@@ -141,30 +141,30 @@ impl RunSpec {
     }
 }
 
-/// What a run gave.
+/// The result of a run, and the artifacts that [`RunSpec::record`] asked for.
 #[derive(Clone, Debug)]
 pub struct RunOutcome {
     /// The line for `results.jsonl`.
     pub record: RunRecord,
-    /// The history as `history.jsonl`, when it was recorded.
+    /// The contents of `history.jsonl`, if recorded.
     pub history: Option<String>,
-    /// Messages that were delivered while the network had its weather.
+    /// The number of messages delivered in the fault phase. Zero if the run ended before the heal.
     pub in_weather: u64,
-    /// The branches that a search took to what it found.
+    /// The branches that lead to the reported failure, if a branching search found it.
     pub branches: Vec<Branch>,
-    /// A line about each replica as it was at the end, when it was recorded.
+    /// A one-line summary of each replica's final state. Empty unless the event log is recorded.
     pub replicas: Vec<String>,
-    /// One line an event that a person would want to know, when it was recorded.
+    /// The event log. Empty unless recorded.
     pub tale: Vec<Line>,
-    /// What a page is drawn from, when it was recorded.
+    /// The data for the HTML report, if recorded.
     pub spacetime: Option<Box<Spacetime>>,
-    /// Before each step of the run, when its story was recorded: the events that were handled so far,
-    /// which is what a [`Branch`] goes by, and the number of the next line of its story.
+    /// For each step of a recorded run, two counts before the step: the simulator events handled,
+    /// which a [`Branch`] refers to, and the number of the next event in the event log.
     pub steps: Vec<(u64, u64)>,
 }
 
 impl RunOutcome {
-    /// A run of which nothing is kept but its line.
+    /// Creates an outcome without artifacts.
     #[must_use]
     pub const fn of(record: RunRecord) -> Self {
         Self {
@@ -180,25 +180,28 @@ impl RunOutcome {
     }
 }
 
-/// The checks that can be named: those of the court, and those of the run.
+/// Returns the names of all checks: first the trace checkers, then the checks that the run driver
+/// performs itself.
 pub fn checks() -> impl Iterator<Item = &'static str> {
     Court::names().chain(OF_THE_RUN)
 }
 
-/// Whether this check judges when only what a client can see does.
+/// Whether `check` is a black-box check, and so runs under [`Checks::Client`].
 #[must_use]
 pub fn is_client_visible(check: &str) -> bool {
     ![CONTRACT, FILE_LEAK].contains(&check)
         && (!Suite::NAMES.contains(&check) || Suite::sees_as_clients(check))
 }
 
-/// Whether this check judges where these do, and of them this jury.
+/// Whether `check` is enabled by both the scope `checks` and the name filter `jury`.
 #[must_use]
 pub fn judges(check: &str, checks: Checks, jury: &Jury) -> bool {
     jury.has(check) && (checks == Checks::All || is_client_visible(check))
 }
 
-/// Runs a plan to its end and judges it. A subject that is not in the catalog is inconclusive.
+/// Runs a plan to its end and checks it.
+///
+/// The verdict is inconclusive if the system under test is not in the catalog.
 #[must_use]
 pub fn run(spec: &RunSpec) -> RunOutcome {
     run_counting(spec, &mut BTreeMap::new())
@@ -215,44 +218,46 @@ pub fn run_counting(spec: &RunSpec, effects: &mut BTreeMap<FaultNumber, u64>) ->
         let failure = Failure::new(Verdict::Panic, PORT, message);
         return RunOutcome::of(blank(&spec.plan, Some(failure)));
     }
-    let court = || {
+    let new_checker = || {
         let RunSpec {
             plan, checks, jury, ..
         } = spec;
         let replicas = plan.cluster.replicas;
         Court::new(replicas, subject.reader(), *checks, jury.clone())
     };
-    // A plan with branches has found its way.
+    // A plan that lists its branches replays the result of an earlier search.
     if spec.plan.strategy == Strategy::Branching && spec.plan.branches.is_empty() {
-        run_branching(spec, subject, &court, effects)
+        run_branching(spec, subject, &new_checker, effects)
     } else {
-        let run = Run::completed(spec, subject, court());
+        let run = Run::completed(spec, subject, new_checker());
         *effects = run.world.effects_by_fault();
         run.outcome(spec)
     }
 }
 
-/// Runs a plan and what branches off it. The outcome is the straight run's if nothing failed, with a
-/// digest and the coverage of all; otherwise that of the branch that failed or was inconclusive, in a
-/// straight line.
+/// Runs a plan and a branching search from it.
+///
+/// If a branch fails or is inconclusive, returns the outcome of replaying that branch from the
+/// start. Otherwise returns the trunk's outcome; if the trunk passed, its digest and coverage
+/// include all branches.
 fn run_branching(
     spec: &RunSpec,
     subject: &'static dyn Subject,
-    court: &dyn Fn() -> Court,
+    new_checker: &dyn Fn() -> Court,
     effects: &mut BTreeMap<FaultNumber, u64>,
 ) -> RunOutcome {
-    let mut straight = Run::begin(spec, subject, court());
-    let searched = branches::search(&mut straight);
-    *effects = straight.world.effects_by_fault();
+    let mut trunk = Run::begin(spec, subject, new_checker());
+    let searched = branches::search(&mut trunk);
+    *effects = trunk.world.effects_by_fault();
     if let Some(branches) = searched.failed {
-        let mut named = spec.clone();
-        named.plan.branches.clone_from(&branches);
-        let mut outcome = run_judged(&named, subject, court());
+        let mut replay = spec.clone();
+        replay.plan.branches.clone_from(&branches);
+        let mut outcome = run_judged(&replay, subject, new_checker());
         if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
             outcome.record.verdict = Verdict::Nondeterministic;
             outcome.record.check = Some(DETERMINISM.to_owned());
-            let message =
-                "a branch failed, and not the same run in a straight line: is `fork` a whole copy?";
+            let message = "a branch failed, but passed when it was replayed from the start; \
+                           check that `Process::fork` copies all state";
             outcome.record.message = Some(message.to_owned());
         }
         return RunOutcome {
@@ -260,8 +265,8 @@ fn run_branching(
             ..outcome
         };
     }
-    let passed = straight.failure.is_none();
-    let mut outcome = straight.outcome(spec);
+    let passed = trunk.failure.is_none();
+    let mut outcome = trunk.outcome(spec);
     if passed {
         outcome.record.digest = format!("{:016x}", searched.digest);
         outcome.record.cells = searched.reached.cells;
@@ -270,35 +275,35 @@ fn run_branching(
     outcome
 }
 
-/// What the weather decides in a run, of every message and every operation of a disk, as overrides
-/// would tell it.
+/// Runs a plan and returns the random decisions for each message and disk operation, as overrides
+/// that reproduce them. Returns an empty list if the system under test is not in the catalog.
 #[must_use]
 pub fn decisions(spec: &RunSpec) -> Vec<Override> {
     let Some(subject) = catalog::find(&spec.subject) else {
         return Vec::new();
     };
-    let court = Court::new(
+    let checker = Court::new(
         spec.plan.cluster.replicas,
         subject.reader(),
         spec.checks,
         spec.jury.clone(),
     );
-    let mut run = Run::begin(spec, subject, court);
+    let mut run = Run::begin(spec, subject, checker);
     run.world.keep_decisions();
-    // A panic ends the run as any failure does.
+    // The decisions made before a panic are still valid.
     let _ = caught(|| run.whole());
     let decisions = run.world.take_decisions();
     let _ = caught(|| drop(run));
     decisions
 }
 
-/// Runs a plan of this subject under this judge.
+/// Runs a plan against `subject`, with `judge` in place of the standard trace checkers.
 #[must_use]
 pub fn run_judged<J: Judge>(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> RunOutcome {
     Run::completed(spec, subject, judge).outcome(spec)
 }
 
-/// Checks of what replicas tell each other: there is nothing to compare where there is one.
+/// Checks that compare replicas, and so do not apply to a cluster of one.
 const AMONG_REPLICAS: [&str; 3] = [BeforeDurable::NAME, Convergence::NAME, Proposals::NAME];
 
 impl<J: Judge> Run<J> {
@@ -313,16 +318,16 @@ impl<J: Judge> Run<J> {
     fn begin(spec: &RunSpec, subject: &'static dyn Subject, judge: J) -> Self {
         let setup = spec.setup();
         let plan = Arc::new(spec.plan_for(subject));
-        let (story, page) = match spec.record {
+        let (event_log, html) = match spec.record {
             Recording::Nothing => (false, false),
             Recording::Story => (true, false),
             Recording::Page => (false, true),
             Recording::Everything => (true, true),
         };
-        logged::keep(story || page);
-        let teller = story.then(|| Teller::new(Some(subject)));
-        let spacetime = page.then(|| Spacetime::new(subject, plan.cluster.replicas));
-        let recorder = (story || page).then(|| (Recorder::default(), (teller, spacetime)));
+        logged::keep(event_log || html);
+        let teller = event_log.then(|| Teller::new(Some(subject)));
+        let spacetime = html.then(|| Spacetime::new(subject, plan.cluster.replicas));
+        let recorder = (event_log || html).then(|| (Recorder::default(), (teller, spacetime)));
         let observer = (judge, recorder);
         let mut world = World::new(plan.clone(), subject, setup, oracle(&plan), observer);
         if spec.checks == Checks::Client {
@@ -334,14 +339,15 @@ impl<J: Judge> Run<J> {
             Checks::Client => Expecting::Answers,
             Checks::All => Expecting::All,
         });
-        let shows = subject.tells_facts() == Facts::All && subject.shows_media();
+        let exposes_internals = subject.tells_facts() == Facts::All && subject.shows_media();
         Self {
             patience: spec.patience_for(subject),
             budget: spec.plan.budget,
-            ..Self::new(plan, shows, world, spec.jury.clone())
+            ..Self::new(plan, exposes_internals, world, spec.jury.clone())
         }
     }
 
+    /// Fixes the digest and the counters that the record reports.
     fn freeze(&mut self) {
         let world = &self.world;
         let (effects, milestones) = world.counters();
@@ -363,11 +369,11 @@ impl<J: Judge> Run<J> {
         });
     }
 
-    /// How often each check that judges, and has something to judge, compared something. Contracts
-    /// count nothing: they are where the engine is.
+    /// Returns the number of comparisons made by each enabled check that applies to this run. A
+    /// count of zero marks a vacuous check. Assertions run inside the engine and are not counted.
     fn checked(&self) -> BTreeMap<String, u64> {
         let expectations = self.world.expectations_judged();
-        let of_the_run = [
+        let driver_checks = [
             (CLOSING_AUDIT, self.read_back, !self.is_past_budget()),
             (EXPECTATION, expectations, expectations > 0),
             (FENCING_AUDIT, self.fences, self.fences > 0),
@@ -384,28 +390,28 @@ impl<J: Judge> Run<J> {
             ),
             (UNEXPLAINED_HALT, self.world.halts(), self.world.halts() > 0),
         ];
-        let judging = of_the_run
+        let driver_checks = driver_checks
             .into_iter()
-            .filter(|(name, _, had_to)| *had_to && self.jury.has(name))
+            .filter(|(name, _, applies)| *applies && self.jury.has(name))
             .map(|(name, times, _)| (name, times));
-        // Who shows nothing of its inside leaves nothing to compare for those who look there.
-        // Where nothing is copied, hardly anybody hears two answers.
-        let copies = self.plan.network.duplicate > 0
+        // White-box checks do not apply to an engine that hides its internals, and a request is
+        // rarely answered twice unless messages are duplicated.
+        let has_duplicates = self.plan.network.duplicate > 0
             || self.world.milestones(Milestone::ClientDuplicated) > 0;
-        let alone = self.plan.cluster.replicas == 1;
-        let applies = self.world.subject().tells_facts() != Facts::Nothing;
-        let can_look = |(name, times): &(&str, u64)| {
+        let is_single = self.plan.cluster.replicas == 1;
+        let has_facts = self.world.subject().tells_facts() != Facts::Nothing;
+        let applies = |(name, times): &(&str, u64)| {
             *times > 0
                 || (self.shows
                     || !Suite::NAMES.contains(name)
-                    || (applies && *name == Prefix::NAME))
-                    && (copies || *name != Answers::NAME)
-                    && !(alone && AMONG_REPLICAS.contains(name))
+                    || (has_facts && *name == Prefix::NAME))
+                    && (has_duplicates || *name != Answers::NAME)
+                    && !(is_single && AMONG_REPLICAS.contains(name))
         };
-        let court = self.world.observer().0.checked().into_iter();
-        court
-            .filter(can_look)
-            .chain(judging)
+        let trace_checks = self.world.observer().0.checked().into_iter();
+        trace_checks
+            .filter(applies)
+            .chain(driver_checks)
             .map(|(name, times)| (name.to_owned(), times))
             .collect()
     }
@@ -414,7 +420,10 @@ impl<J: Judge> Run<J> {
         if self.frozen.is_none() {
             self.freeze();
         }
-        let frozen = self.frozen.take().expect("it was taken just now");
+        let frozen = self
+            .frozen
+            .take()
+            .expect("`freeze` has stored the counters");
         let mut record = blank(&spec.plan, self.failure.take());
         if self.world.goes_beyond_contract() {
             record.message = record
@@ -441,23 +450,25 @@ impl<J: Judge> Run<J> {
         record.unmatched = self.unmatched();
         record.faults = frozen.faults;
         record.milestones = frozen.milestones;
-        // A failure may come after what counts was counted, and the bug's part in it as well.
+        // The injected bug may cause a failure after the counters were fixed.
         let bug = match record.verdict {
             Verdict::Pass => frozen.bug,
             _ => self.world.bug(),
         };
         record.bug = (spec.bug.is_some() && !self.uncounted).then_some(bug);
         let recorded = self.world.observer_mut().1.take();
-        let (recorder, (teller, spacetime)) =
-            recorded.map_or((None, (None, None)), |(one, two)| (Some(one), two));
+        let (recorder, (teller, spacetime)) = recorded
+            .map_or((None, (None, None)), |(history, others)| {
+                (Some(history), others)
+            });
         let spacetime = spacetime.map(|it| it.ended(self.world.messages_in_flight()));
         let history = recorder.map(Recorder::into_history);
         let (tale, mut replicas) = teller.map(Teller::into_lines).unwrap_or_default();
         if self.world.is_healed() {
-            let ailment = self.plan.heal.others.ailment();
+            let condition = self.plan.heal.others.ailment();
             for node in self.plan.outside() {
                 if let Some(line) = replicas.get_mut(usize::from(node.0)) {
-                    line.push_str(&format!(", {ailment} for good"));
+                    line.push_str(&format!(", {condition} since the heal"));
                 }
             }
         }
@@ -489,12 +500,13 @@ impl<J: Judge> Run<J> {
 
 #[expect(
     clippy::cast_precision_loss,
-    reason = "seconds are for people and for rates"
+    reason = "the value is used only for display and for rates"
 )]
 const fn seconds(at: Instant) -> f64 {
     at.0 as f64 / 1e9
 }
 
+/// Returns a record with only the verdict filled in.
 fn blank(plan: &Plan, failure: Option<Failure>) -> RunRecord {
     let passed = RunRecord::blank(&plan.scenario, plan.seed, Verdict::Pass);
     match failure {

@@ -1,15 +1,17 @@
-//! Branching: a run goes on from rare moments of its own, again and again, under fresh choices.
+//! The branching search: continues a run from its rarest states under new random decisions.
 //!
-//! The straight run comes first. Wherever it shows a feature that is new to it, a copy is kept, a
-//! mark. Then, as long as the budget of events lasts, the mark with the rarest feature is copied
-//! once more and goes another way to its end; it leaves marks of its own. A mark whose branches
-//! show nothing new is given up. What is found is named by its branches, and comes out again in a
-//! straight line. A milestone that the scenario asks for is a feature too, and none is rarer.
+//! 1. The unbranched run, the *trunk*, runs first. Whenever it shows a new *feature* (a coarse
+//!    property of one replica or a pair of replicas), the search keeps a copy as a checkpoint.
+//! 2. While the event budget lasts, the checkpoint with the rarest feature is copied, reseeded and
+//!    run to its end. This branch leaves checkpoints of its own.
+//! 3. A checkpoint is dropped when its branches stop showing new features.
 //!
-//! Nothing that is learned leaves the run: another seed begins anew.
+//! A milestone that the scenario requires counts as a feature of the highest rarity. A failure is
+//! identified by its list of branches, which replays it without a search. No state is shared
+//! between seeds.
 //!
-//! The idea is Go-Explore's (Ecoffet et al., Nature 2021): remember cells, return, explore; here a
-//! return is a copy, and the cells are local features.
+//! This follows Go-Explore (Ecoffet et al., Nature 2021), with features as its cells and a copy of
+//! the run as its way to return to a cell.
 
 use std::collections::BTreeMap;
 
@@ -24,28 +26,28 @@ use synod_scenario::plan::Plan;
 use super::course::{Phase, Run};
 use crate::world::tally::Milestone;
 
-/// All branches together may have so many times the events of the straight run.
+/// The event budget of all branches together, as a multiple of the trunk's events.
 const BUDGET: u64 = 7;
-/// Marks that are kept at once.
+/// The maximum number of checkpoints kept at a time.
 const MARKS: usize = 24;
-/// So many branches in a row that show nothing new, and a mark is given up.
+/// A checkpoint is dropped after this many consecutive branches without a new feature.
 const BARREN: u32 = 2;
-/// Features are looked at after so many events, and marks are so far apart at least.
+/// The number of events between two samples of the features, and so between two checkpoints.
 const EVERY: u64 = 16;
 
-/// A moment to go on from.
+/// A copy of a run from which branches start.
 struct Mark {
     run: Run<Court>,
-    /// What was new.
+    /// The features first seen at this checkpoint.
     features: Vec<u64>,
-    /// Branches that went on from here.
+    /// The number of branches started from this checkpoint.
     branches: u64,
-    /// Those of them that showed nothing new, in a row.
+    /// The number of most recent branches in a row that showed no new feature.
     barren: u32,
 }
 
 impl Mark {
-    /// A copy that goes another way from here on.
+    /// Returns a reseeded copy of the run, or `None` if the engine cannot be copied.
     fn branch(&mut self) -> Option<Run<Court>> {
         self.branches += 1;
         let mut run = self.run.fork()?;
@@ -55,42 +57,42 @@ impl Mark {
 }
 
 struct Search {
-    /// A message that takes longer is late.
+    /// The latency above which a message counts as late.
     usual: Span,
-    /// Feature: how often it was seen.
+    /// The number of samples that showed each feature.
     seen: BTreeMap<u64, u64>,
-    /// Milestones that the scenario asks for and no branch has reached.
+    /// The milestones that the scenario requires and no branch has reached.
     goals: Vec<Milestone>,
     marks: Vec<Mark>,
-    /// Events that are left.
+    /// The number of events that branches may still use.
     budget: u64,
-    /// Room for the features of a moment.
+    /// A reusable buffer for one sample of features.
     features: Vec<u64>,
 }
 
-/// What a search gave.
+/// The result of a search.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Searched {
-    /// Over the digests of all branches.
+    /// A digest of the trunk and all branches.
     pub digest: u64,
-    /// The way to the first that failed, or else to the first of which nothing is known.
+    /// The path to the first failing branch, or else to the first inconclusive branch.
     pub failed: Option<Vec<Branch>>,
-    /// What the straight run or any branch came by.
+    /// The combined coverage of the trunk and all branches.
     pub reached: Reached,
 }
 
-/// Takes a run to its end, and, if it passes, what branches off it.
-pub(super) fn search(straight: &mut Run<Court>) -> Searched {
-    let mut search = Search::new(&straight.plan);
-    straight.world.heeds_votes();
-    search.go(straight);
-    search.budget = straight.events() * BUDGET;
+/// Runs `trunk` to its end and, if it passes, searches its branches.
+pub(super) fn search(trunk: &mut Run<Court>) -> Searched {
+    let mut search = Search::new(&trunk.plan);
+    trunk.world.heeds_votes();
+    search.go(trunk);
+    search.budget = trunk.events() * BUDGET;
     let mut searched = Searched {
-        digest: straight.digest(),
+        digest: trunk.digest(),
         failed: None,
-        reached: straight.world.observer().0.reached(),
+        reached: trunk.world.observer().0.reached(),
     };
-    while straight.failure.is_none()
+    while trunk.failure.is_none()
         && let Some(mut mark) = search.take()
         && let Some(mut run) = mark.branch()
     {
@@ -117,46 +119,47 @@ pub(super) fn search(straight: &mut Run<Court>) -> Searched {
 
 impl Search {
     fn new(plan: &Plan) -> Self {
-        let asked = plan.checks.milestones.iter();
-        let asked = asked.filter_map(|name| Milestone::named(name));
+        let required = plan.checks.milestones.iter();
+        let required = required.filter_map(|name| Milestone::named(name));
         Self {
             usual: Span(8 * plan.network.latency.mean().0),
             seen: BTreeMap::new(),
-            // A search does not depend on how closely it is watched.
-            goals: asked.filter(|goal| !goal.is_seen_in_facts()).collect(),
+            // The search must not depend on the instrumentation level.
+            goals: required.filter(|goal| !goal.is_seen_in_facts()).collect(),
             marks: Vec::new(),
             budget: u64::MAX,
             features: Vec::new(),
         }
     }
 
-    /// The mark with the rarest feature, if there is a budget left.
+    /// Removes and returns the checkpoint with the lowest rank, unless the budget is used up.
     fn take(&mut self) -> Option<Mark> {
         let marks = self.marks.iter().enumerate();
         let (rarest, _) = marks.min_by_key(|(_, mark)| self.rank(mark))?;
         (self.budget > 0).then(|| self.marks.remove(rarest))
     }
 
-    /// The lower, the sooner a mark is gone on from.
+    /// Returns the count of the checkpoint's rarest feature, times one plus its number of branches.
     fn rank(&self, mark: &Mark) -> u64 {
         let rarest = mark.features.iter().map(|feature| self.seen[feature]);
         rarest.min().unwrap_or(u64::MAX / 64) * (1 + mark.branches)
     }
 
-    /// To the end, with marks on the way. Whether there were any.
+    /// Runs to the end, keeping checkpoints during the fault phase. Returns whether any feature
+    /// was new.
     fn go(&mut self, run: &mut Run<Court>) -> bool {
         let mut found = false;
         let first = run.world.events();
-        let mut looks_at = first + EVERY;
+        let mut next_sample = first + EVERY;
         let ended = caught(|| {
             while run.phase == Phase::Chaos && run.failure.is_none() {
                 if let Err(failure) = run.step() {
                     run.failure = Some(run.weighed(failure));
                     break;
                 }
-                if run.world.events() >= looks_at {
+                if run.world.events() >= next_sample {
                     found |= self.look(run);
-                    looks_at = run.world.events() + EVERY;
+                    next_sample = run.world.events() + EVERY;
                 }
             }
             if run.failure.is_none() {
@@ -170,7 +173,7 @@ impl Search {
         found
     }
 
-    /// Counts the features of this moment, and keeps a mark where one is new. Whether one is.
+    /// Counts the current features. If any is new, keeps a checkpoint and returns true.
     fn look(&mut self, run: &Run<Court>) -> bool {
         let mut features = std::mem::take(&mut self.features);
         run.world.features(self.usual, &mut features);
@@ -186,7 +189,7 @@ impl Search {
         self.goals.retain(|goal| {
             let is_reached = run.world.milestones(*goal) > 0;
             if is_reached {
-                // It is never counted again, and stays as rare as it is now.
+                // A milestone is counted only once, so it stays as rare as a feature can be.
                 self.seen.insert(*goal as u64, 1);
                 new.push(*goal as u64);
             }
@@ -204,13 +207,13 @@ impl Search {
         found
     }
 
-    /// Keeps a mark, in the place of the one that is the most common if there are too many.
+    /// Adds a checkpoint. At capacity, evicts the checkpoint with the highest rank.
     fn keep(&mut self, mark: Mark) {
         self.marks.push(mark);
         if self.marks.len() > MARKS {
             let worst = self.marks.iter().enumerate();
             let worst = worst.max_by_key(|(at, mark)| (self.rank(mark), usize::MAX - at));
-            let (worst, _) = worst.expect("there are some");
+            let (worst, _) = worst.expect("a checkpoint was just added");
             self.marks.remove(worst);
         }
     }
@@ -235,13 +238,13 @@ mod tests {
     }
 
     #[test]
-    fn what_a_branch_finds_comes_out_again_in_a_straight_line() {
+    fn failure_in_a_branch_replays_from_its_branch_list() {
         let bug = Some("truncated-prefix-read-as-empty");
         let found = (0..12).find_map(|seed| {
-            let straight = run(&spec(seed, Strategy::Random, bug));
+            let trunk = run(&spec(seed, Strategy::Random, bug));
             let outcome = run(&spec(seed, Strategy::Branching, bug));
-            if straight.record.verdict.is_failure() {
-                assert_eq!(outcome.record, straight.record);
+            if trunk.record.verdict.is_failure() {
+                assert_eq!(outcome.record, trunk.record);
                 assert!(outcome.branches.is_empty());
                 return None;
             }
@@ -251,7 +254,7 @@ mod tests {
                 .is_failure()
                 .then_some((seed, outcome))
         });
-        let (seed, outcome) = found.expect("one seed of twelve fails in a branch alone");
+        let (seed, outcome) = found.expect("one of 12 seeds fails only in a branch");
         let mut named = spec(seed, Strategy::Branching, bug);
         named.plan.branches.clone_from(&outcome.branches);
         assert!(!named.plan.branches.is_empty());
@@ -259,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_branch_of_which_nothing_is_known_is_no_pass() {
+    fn inconclusive_branch_makes_the_run_inconclusive() {
         let outcome = |seed| {
             let mut spec = spec(seed, Strategy::Random, None);
             spec.probe = synod_adapter::process::ProbeLevel::Nothing;
@@ -276,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn what_passes_has_a_digest_over_all_branches() {
+    fn digest_of_a_passing_search_includes_its_branches() {
         let digest = |strategy| run(&spec(3, strategy, None)).record.digest;
         let branching = digest(Strategy::Branching);
         assert_eq!(branching, digest(Strategy::Branching));
@@ -284,54 +287,54 @@ mod tests {
     }
 
     #[test]
-    fn what_branches_came_by_counts_as_coverage() {
-        let [straight, all] = [Strategy::Random, Strategy::Branching]
+    fn coverage_includes_all_branches() {
+        let [trunk, all] = [Strategy::Random, Strategy::Branching]
             .map(|strategy| run(&spec(3, strategy, None)).record);
-        assert!(all.states.starts_with(&straight.states));
-        assert!(all.states.len() > straight.states.len());
-        for (phase, kinds) in &straight.cells {
+        assert!(all.states.starts_with(&trunk.states));
+        assert!(all.states.len() > trunk.states.len());
+        for (phase, kinds) in &trunk.cells {
             for (kind, roles) in kinds {
                 let of_all = &all.cells[phase][kind];
                 assert!(roles.chars().all(|role| of_all.contains(role)));
             }
         }
-        assert_ne!(all.cells, straight.cells);
-        assert_eq!(all.deliveries, straight.deliveries);
+        assert_ne!(all.cells, trunk.cells);
+        assert_eq!(all.deliveries, trunk.deliveries);
     }
 
     #[test]
-    fn a_milestone_that_the_scenario_asks_for_is_a_goal_once() {
+    fn required_milestone_creates_one_checkpoint() {
         let mut spec = spec(1, Strategy::Branching, None);
         spec.plan.checks.milestones = ["elected", "torn-tail-cut"].map(str::to_owned).into();
-        let court = Court::new(3, None, Checks::All, Jury::default());
-        let mut run = Run::begin(&spec, &Synod, court);
+        let checker = Court::new(3, None, Checks::All, Jury::default());
+        let mut run = Run::begin(&spec, &Synod, checker);
         run.world.heeds_votes();
         let mut search = Search::new(&spec.plan);
         assert_eq!(
             search.goals,
             [Milestone::Elected],
-            "facts tell of the other"
+            "`torn-tail-cut` depends on instrumentation"
         );
         assert!(search.look(&run) && !search.look(&run));
         while run.world.milestones(Milestone::Elected) == 0 {
-            run.step().expect("it goes on");
+            run.step().expect("the run passes");
         }
-        // All else that can be seen now was seen before.
+        // Consume the ordinary features, so that only the milestone is new.
         let goals = std::mem::take(&mut search.goals);
         search.look(&run);
         assert!(!search.look(&run));
         search.goals = goals;
         assert!(search.look(&run) && !search.look(&run));
-        let mark = search.take().expect("there are some");
+        let mark = search.take().expect("the milestone left a checkpoint");
         assert_eq!(mark.features, [Milestone::Elected as u64]);
     }
 
     #[test]
-    fn the_rarest_mark_is_next_and_the_most_common_one_goes() {
+    fn rarest_checkpoint_is_taken_first_and_most_common_is_evicted() {
         let spec = spec(1, Strategy::Branching, None);
-        let court = || Court::new(3, None, Checks::All, Jury::default());
+        let checker = || Court::new(3, None, Checks::All, Jury::default());
         let mark = |feature: u64, branches| Mark {
-            run: Run::begin(&spec, &Synod, court()),
+            run: Run::begin(&spec, &Synod, checker()),
             features: vec![feature, 9],
             branches,
             barren: 0,
@@ -347,7 +350,7 @@ mod tests {
         assert_eq!(
             order.collect::<Vec<_>>(),
             [1, 2, 3, 0],
-            "four branches from 0 were enough"
+            "the four earlier branches from feature 0 put it last"
         );
         for feature in [5; MARKS].into_iter().chain([8, 4]) {
             search.keep(mark(feature, 0));

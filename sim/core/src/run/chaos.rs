@@ -1,5 +1,4 @@
-//! The part of a run in which things break: faults, the workload and the script. At sampled
-//! acknowledgements the last-quorum audit forks off.
+//! The fault phase, and the last-quorum audit that it starts at sampled acknowledgements.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
@@ -17,11 +16,11 @@ use crate::world::audit::{Answered, listed, nobody_but};
 use crate::world::ledger::Owed;
 use crate::world::world::World;
 
-/// A quorum that is left alone answers within so many of the longest election timeouts.
+/// The time that an audited quorum has to answer, in maximum election timeouts.
 const ELECTIONS: u64 = 20;
 
 impl<J: Judge> Run<J> {
-    /// Faults, the workload and the script.
+    /// Advances the fault phase, which ends once the script is done and the heal time has come.
     pub(super) fn chaos(&mut self) -> Step {
         let heal_at = self.plan.heal.at;
         let end = self.plan.end.time.max(heal_at);
@@ -37,10 +36,9 @@ impl<J: Judge> Run<J> {
             Some(at) if at <= heal_at || (at <= end && !script_is_done) => self.event()?,
             _ if script_is_done => self.world.run_until(heal_at),
             _ => {
-                return Err(Failure::undecided(
-                    Undecided::Time,
-                    "the script is not done at the end of the run's time",
-                ));
+                let limit = Span(end.0);
+                let message = format!("the script did not finish within the time limit of {limit}");
+                return Err(Failure::undecided(Undecided::Time, message));
             }
         }
         if self.world.take_audit() {
@@ -52,8 +50,8 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// Each minimal quorum alone answers for what was acknowledged. One with a copy that can be seen
-    /// to be damaged may be silent instead.
+    /// Checks that after a power loss on all replicas, each minimal quorum on its own serves all
+    /// acknowledged writes. A quorum with detectable corruption may refuse to answer.
     pub(super) fn last_quorum_audit(&mut self) -> Step {
         if !self.jury.has(LAST_QUORUM_AUDIT) {
             return Ok(());
@@ -65,10 +63,10 @@ impl<J: Judge> Run<J> {
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
         let auditor = self.world.observer().0.auditor(&self.world.sent());
         let mut recovered = self.world.without_power(&all, auditor);
-        let power = "all lost their power";
-        self.in_fork(&mut recovered, (0, 0), power, World::come_back)
+        let description = "all replicas lost power";
+        self.in_fork(&mut recovered, (0, 0), description, World::come_back)
             .inspect_err(|_| self.tell_of_quorum(&all, within))?;
-        // Who knows that one quorum stalls must still hear that another has lost a write.
+        // Continue after a stalled quorum, so that a stall cannot hide another quorum's lost write.
         let mut failed = None;
         for quorum in self.world.quorums() {
             match self.audit_alone(&quorum, &recovered, within) {
@@ -89,7 +87,8 @@ impl<J: Judge> Run<J> {
         Err(failure)
     }
 
-    /// Of those that have recovered, nobody but this quorum is left, and every key is read.
+    /// Removes all replicas except `quorum` from a copy of `recovered`, and reads every key. If
+    /// the engine cannot be copied, boots the quorum from its disks again instead.
     fn audit_alone(
         &mut self,
         quorum: &[Node],
@@ -116,17 +115,21 @@ impl<J: Judge> Run<J> {
             fork.close_clients();
             answered
         });
-        let alone = listed(quorum);
+        let members = listed(quorum);
         let failure = |class, message| Failure::new(class, LAST_QUORUM_AUDIT, message);
         match last_word(fork.observer_mut(), &answered) {
             Closing::Passed => {}
             Closing::Failed(Violation { check, message }) => {
-                let message = format!("{alone} alone answered wrongly ({check}): {message}");
+                let message = format!(
+                    "after a power loss on all replicas, the quorum {members} on its own returned \
+                     a wrong result ({check}): {message}"
+                );
                 return Err(failure(Verdict::Safety, message));
             }
             Closing::Unknown { check, message } => {
                 let message = format!(
-                    "whether {alone} alone answered rightly is not known ({check}): {message}"
+                    "the results of the quorum {members} after a power loss could not be verified \
+                     ({check}): {message}"
                 );
                 self.doubt
                     .get_or_insert(failure(Verdict::Inconclusive, message));
@@ -134,17 +137,22 @@ impl<J: Judge> Run<J> {
         }
         match (answered?, owed) {
             (Answered::OutOfEvents, _) => {
-                let message = format!("{alone} alone came to no end within a run's events");
+                let message = format!(
+                    "the audit of the quorum {members} used up the run's event budget before it \
+                     had read every key"
+                );
                 Err(failure(Verdict::Inconclusive, message))
             }
-            (Answered::TooFew(lacks), Owed::Answers) => {
-                let lacks = if lacks.is_empty() {
-                    "all of them are up, and none says what it lacks".to_owned()
+            (Answered::TooFew(symptoms), Owed::Answers) => {
+                let symptoms = if symptoms.is_empty() {
+                    "all its replicas are up and report that they are ready".to_owned()
                 } else {
-                    lacks.join(", ")
+                    symptoms.join(", ")
                 };
-                let message =
-                    format!("{alone} alone could not answer every read within {within}: {lacks}");
+                let message = format!(
+                    "after a power loss on all replicas, the quorum {members} on its own did not \
+                     answer every read within {within}: {symptoms}"
+                );
                 Err(failure(
                     Verdict::Liveness,
                     with_note(message, fork.full_disks()),
@@ -154,32 +162,32 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// What this quorum did when it was left alone, as the story of the run, if there is somebody who
-    /// keeps it. Nobody listens to audits that pass, so this one is made once more.
+    /// Appends the failed audit of `quorum` to the recorded artifacts, if there are any. Audits run
+    /// without recorders, so this repeats the audit.
     fn tell_of_quorum(&mut self, quorum: &[Node], within: Span) {
         let Some(mut recorders) = self.world.observer().1.clone() else {
             return;
         };
         let all: Vec<Node> = (0..self.plan.cluster.replicas).map(Node).collect();
         let sent = self.world.sent();
-        // What was sent counts as heard, and whoever checks the history must know of it.
-        for one in &sent {
-            let _ = recorders.on(one.stamp, &one.as_event());
+        // The audit treats acknowledgements in flight as received, so the history must too.
+        for reply in &sent {
+            let _ = recorders.on(reply.stamp, &reply.as_event());
         }
-        let listens = || {
+        let observers = || {
             (
                 self.world.observer().0.auditor(&sent),
                 Some(recorders.clone()),
             )
         };
-        let mut fork = self.world.without_power(&all, listens());
-        // A panic comes again, and the story ends with it.
+        let mut fork = self.world.without_power(&all, observers());
+        // If the audit panicked, it panics again here, and the event log ends at that point.
         let _ = caught(|| {
             fork.come_back();
             if let Some(copy) = fork.left_alone(quorum) {
                 fork = copy;
             } else {
-                fork = self.world.without_power(quorum, listens());
+                fork = self.world.without_power(quorum, observers());
                 fork.come_back();
             }
             fork.read_everything(within);

@@ -1,4 +1,4 @@
-//! The end of a run: the closing audit, and the checkers' last word.
+//! The last phases of a run: the final reads (`closing-audit`), catch-up, and the final checks.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};
@@ -11,14 +11,14 @@ use synod_reports::record::Verdict;
 use super::course::{Phase, Run, Step};
 use crate::world::leftover::Leftovers;
 
-/// A candidate that failed before, or waits for promises from slow disks, waits up to so many of the longest election
-/// timeouts.
+/// The length of one idle period, in maximum election timeouts. A candidate that backs off, or
+/// waits for promises from slow disks, campaigns again within this time.
 const PATIENCE_MAX: u64 = 25;
-/// After so many lulls in a row with a campaign each, enough is seen.
+/// The maximum number of idle periods in which the run waits for elections to stop.
 const LULLS_MAX: u32 = 5;
 
 impl<J: Judge> Run<J> {
-    /// A fresh client reads every key; the reads are part of the history.
+    /// Starts the final reads: a new client reads every key. The reads are part of the history.
     pub(super) fn ask_for_every_key(&mut self) {
         let within = self.plan.heal.progress_within;
         let end = self.world.now() + within;
@@ -27,6 +27,7 @@ impl<J: Judge> Run<J> {
         self.phase = Phase::ReadBack { asked, end };
     }
 
+    /// Advances the final reads, retrying any read that ended without a result.
     pub(super) fn reads(&mut self, asked: usize, end: Instant) -> Step {
         let (answered, given_up) = self.world.answered();
         if answered >= asked {
@@ -37,19 +38,19 @@ impl<J: Judge> Run<J> {
             return Ok(());
         }
         if self.world.next_at().is_none_or(|at| at > end) {
-            let mut lacks = vec![format!(
-                "{answered} of {asked} keys could be read within {}",
-                self.plan.heal.progress_within
+            let within = self.plan.heal.progress_within;
+            let mut symptoms = vec![format!(
+                "the healed cluster did not answer all final reads within {within}: \
+                 {answered} of {asked} keys were read"
             )];
-            lacks.extend(self.world.behind(&self.plan.heal.core));
-            self.stall(CLOSING_AUDIT, &lacks)?;
+            symptoms.extend(self.world.behind(&self.plan.heal.core));
+            self.stall(CLOSING_AUDIT, &symptoms)?;
             return self.end_of_reads();
         }
         self.event()
     }
 
-    /// What counts is counted here. Then comes what must be looked at with facts, if there are any:
-    /// has the core caught up?
+    /// Fixes the digest and counters, because the remaining phases depend on instrumentation.
     fn end_of_reads(&mut self) -> Step {
         self.read_back = self.world.answered().0 as u64;
         self.world.close_clients();
@@ -61,21 +62,28 @@ impl<J: Judge> Run<J> {
         Ok(())
     }
 
+    /// Waits until each core replica is ready and has applied all committed slots.
     pub(super) fn catch_up(&mut self, end: Instant) -> Step {
         let behind = self.world.owing(&self.core);
         if behind.is_empty() {
             return self.lull(0);
         }
         if self.world.next_at().is_none_or(|at| at > end) {
-            self.stall(Progress::NAME, &behind)?;
+            let message = format!(
+                "a healed replica did not catch up within {} of the final reads: {}",
+                self.plan.heal.progress_within,
+                behind.join("; ")
+            );
+            self.stall(Progress::NAME, &[message])?;
             return self.lull(0);
         }
         self.event()
     }
 
-    /// Goes on for as long as somebody campaigns, up to a bound: who may judge leadership hears of
-    /// a lull each time that the most patient candidate would have tried again. A core at rest
-    /// costs nothing, and nothing of this enters the digest.
+    /// Ends an idle period, and starts another if a replica campaigned during it.
+    ///
+    /// The checkers are notified of each period, so that they can detect elections that never
+    /// stop. A stable core adds no events, and none of this affects the digest.
     fn lull(&mut self, lulls: u32) -> Step {
         if lulls == LULLS_MAX {
             return self.close();
@@ -92,6 +100,7 @@ impl<J: Judge> Run<J> {
         Ok(())
     }
 
+    /// Advances the idle period that ends at `until`.
     pub(super) fn unrest(&mut self, lulls: u32, until: Instant) -> Step {
         if self.event_until(until)? {
             self.lull(lulls + 1)?;
@@ -99,20 +108,22 @@ impl<J: Judge> Run<J> {
         Ok(())
     }
 
-    /// Nobody has left a file behind: disks fill for good in no other way.
+    /// Fails if a replica leaked a file. Leaked files would eventually fill the disk.
     fn no_file_is_forgotten(&mut self) -> Step {
         let Leftovers { looked, first } = self.world.leftovers();
         self.looked = looked;
         match first.filter(|_| self.jury.has(FILE_LEAK)) {
             None => Ok(()),
             Some((node, file)) => {
-                let message = format!("{node} has no use for {file}, and does not remove it");
+                let message = format!(
+                    "{node} leaked {file}: it no longer uses the file, but has not removed it"
+                );
                 Err(Failure::new(Verdict::Safety, FILE_LEAK, message))
             }
         }
     }
 
-    /// The checkers close.
+    /// Ends the run and runs the final checks.
     fn close(&mut self) -> Step {
         self.phase = Phase::Over;
         let caught_up = |node: &Node| self.world.behind(&[*node]).is_empty();

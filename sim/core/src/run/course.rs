@@ -1,9 +1,8 @@
-//! A run under way, as a value: which phase it is in, its world, and one event at a time within its
-//! budget.
+//! The state machine of a run: its phase, its world, and the limits on events and memory.
 //!
-//! Nothing of a run is on the call stack: between two steps it can be copied, and the copy goes on
-//! in the same way, or in another after a [`Branch`](synod_scenario::choices::Branch). After every step one
-//! more event has been handled, with all that it led to, and nothing else.
+//! No state lives on the call stack, so a run can be copied between any two steps. The copy
+//! continues identically unless it takes a [`Branch`]. Each step handles exactly one event,
+//! including the audits that the event starts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -30,60 +29,62 @@ use synod_scenario::plan::{Plan, length};
 
 use crate::world::world::{UnexplainedHalt, World};
 
-/// A run whose simulated world accounts for more bytes than this is lost; a hundred times what runs
-/// take. One that is [longer](synod_scenario::plan::length) has more. Whoever watches is not counted, so that the
-/// end does not depend on who does.
+/// The memory limit of the simulated world, about 100 times a typical run's use.
+///
+/// A run that exceeds the limit gets the verdict `lost`. [Longer](synod_scenario::plan::length)
+/// runs have a higher limit. Observers are not counted, so the verdict does not depend on them.
 pub const ACCOUNTED_BYTES_MAX: u64 = 256 << 20;
-/// So many events pass between two looks at them.
+/// The number of events between two checks of the memory limit.
 const WEIGH_EVERY: u64 = 1024;
 
-/// So many events at one instant are no run any more: somebody wakes up again and again. Whole runs
-/// without any delay take a twentieth.
+/// The number of events at one simulated instant that counts as a livelock. A whole run with zero
+/// latencies takes about a twentieth of this.
 const AT_ONE_INSTANT_MAX: u64 = 500_000;
 
-/// How long clients waited for their writes after the heal, in microseconds of simulated time.
+/// The latencies of the writes after the heal, in microseconds of simulated time.
 #[derive(Clone, Default)]
 pub(super) struct Waits {
-    /// Those of the round that is under way.
+    /// The latencies in the current round.
     pub round: Vec<u64>,
-    /// Each client's first, from the heal on.
+    /// The latencies in the first round, which starts at the heal.
     pub first: Vec<u64>,
-    /// The others.
+    /// The latencies in all later rounds.
     pub later: Vec<u64>,
 }
 
-/// Where a run is.
+/// The phases of a run, in order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Phase {
-    /// Faults, the workload and the script.
+    /// The fault phase: the workload, the script and the nemesis are active.
     Chaos,
-    /// The core is back, and each client writes once.
+    /// The core is healed, and each client performs one write per round.
     Writes(Round),
-    /// Whoever follows has until then to catch up.
+    /// Clients are idle until the given time, so that followers can catch up.
     Quiet(Instant),
-    /// So many keys are read, until then.
+    /// A new client reads `asked` keys, and must have all results by `end`.
     ReadBack { asked: usize, end: Instant },
-    /// What counts is counted. What is known by facts alone has until then to come right.
+    /// The digest and counters are fixed. The core must have applied all committed slots by `end`.
     CatchUp { end: Instant },
-    /// After so many lulls in which somebody campaigned, the next lasts until then.
+    /// Waiting for elections to stop. `lulls` idle periods have ended with a new campaign, and the
+    /// current period lasts until `until`.
     Unrest { lulls: u32, until: Instant },
-    /// All is done and judged.
+    /// The run has ended and the final checks have run.
     Over,
 }
 
 /// A round of writes after the heal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Round {
-    /// The first is 0.
+    /// The index of the round, starting at 0.
     pub number: usize,
-    /// Writes that were asked for.
+    /// The number of writes started in this round.
     pub asked: usize,
     pub begin: Instant,
-    /// When the last of all rounds must be over.
+    /// The deadline for all rounds together.
     pub end: Instant,
 }
 
-/// What is counted, taken at one moment.
+/// The digest and the counters that the run's record reports.
 #[derive(Clone)]
 pub(super) struct Frozen {
     pub(super) digest: u64,
@@ -95,66 +96,71 @@ pub(super) struct Frozen {
     pub(super) now: Instant,
     pub(super) faults: BTreeMap<String, u64>,
     pub(super) milestones: BTreeMap<String, u64>,
+    /// How often the injected bug was reached, and how often it was triggered.
     pub(super) bug: (u64, u64),
 }
 
-/// A world that is judged, and recorded if somebody wants to know.
+/// A world observed by the checker `J` and, optionally, by recorders.
 pub(super) type Observed<J> = World<(J, Option<Recorders>)>;
 
-/// Who keeps what happens: the history always, the others as is asked.
+/// The recorders of the client history, the event log and the HTML report's data.
 pub(super) type Recorders = (Recorder, (Option<Teller>, Option<Spacetime>));
 
+/// A run in progress.
 pub(super) struct Run<J: Judge> {
     pub(super) plan: Arc<Plan>,
-    /// The subject shows what is inside it: facts, and what its messages and files say.
+    /// Whether the system under test emits all instrumentation events and can decode its files.
     pub(super) shows: bool,
     pub(super) world: Observed<J>,
     pub(super) jury: Jury,
-    /// How many times as long as usual a quorum that is left alone may take.
+    /// The multiplier of the last-quorum audit's timeout.
     pub(super) patience: u64,
-    /// The scenario's own budget of damage. The plan may have none, for a core that was made larger.
+    /// The corruption budget that the scenario declares. `plan.budget` differs when the core was
+    /// enlarged, because the core may then include a replica with a corrupt disk.
     pub(super) budget: DamageBudget,
     pub(super) phase: Phase,
-    /// Events that were handled and the number of the next line, before each step, when there is
-    /// somebody who records.
+    /// See [`RunOutcome::steps`](super::RunOutcome::steps).
     pub(super) steps: Vec<(u64, u64)>,
-    /// Branches of the plan that were taken.
+    /// The number of the plan's branches taken so far.
     pub(super) taken: usize,
-    /// Strikes of the plan that fell.
+    /// The number of the plan's crash points injected so far.
     pub(super) struck: usize,
-    /// The events of the chaos.
+    /// The number of events in the fault phase.
     pub(super) healed_after: u64,
-    /// Who of the core trusted its disk when what is under way began.
+    /// The core replicas that had not halted on corruption when the current round or phase began.
     pub(super) core: Vec<Node>,
-    /// Events since the clock last moved.
+    /// The number of events since simulated time last advanced.
     pub(super) at_once: u64,
+    /// The number of quorums tested by last-quorum audits.
     pub(super) audits: u64,
-    /// What promises and votes were put through.
+    /// The number of forks made by fencing audits.
     pub(super) fences: u64,
-    /// Disks that were looked at for files that nobody knows.
+    /// The number of times that a disk was inspected for leaked files.
     pub(super) looked: u64,
-    /// Keys that were read when all was over.
+    /// The number of keys read successfully by the final reads.
     pub(super) read_back: u64,
+    /// The number of messages delivered in the fault phase.
     pub(super) in_weather: u64,
     pub(super) waits: Waits,
-    /// Campaigns before the last lull.
+    /// The number of campaigns before the current idle period.
     pub(super) campaigns: u64,
     pub(super) failure: Option<Failure>,
-    /// The first audit that no check could decide: the run goes on and may still fail, but it
-    /// cannot pass.
+    /// The first inconclusive audit. The run continues and may still fail, but cannot pass.
     pub(super) doubt: Option<Failure>,
     pub(super) frozen: Option<Frozen>,
-    /// A process that panicked could not tell any more what the planted bug did in it.
+    /// Whether a panic destroyed a process's counters of the injected bug.
     pub(super) uncounted: bool,
 }
 
-/// The run goes on, or it is over.
+/// The result of advancing a run. An error ends the run.
 pub(super) type Step = Result<(), Failure>;
 
-/// What the judge of a fork says of all that it saw, also where a panic has ended it: a lost write
-/// weighs more. A broken contract weighs as much, and came first.
-pub(super) fn last_word<T>(judge: &mut impl Judge, came: &Result<T, Failure>) -> Closing {
-    match (came, judge.violation()) {
+/// Runs the final checks of a fork that ended with `result`.
+///
+/// The checks run even after a panic, because a lost write is more severe. They are skipped after
+/// a failed assertion, which is equally severe and happened first.
+pub(super) fn last_word<T>(judge: &mut impl Judge, result: &Result<T, Failure>) -> Closing {
+    match (result, judge.violation()) {
         (Err(failure), _) if failure.class == Verdict::Safety => Closing::Passed,
         (_, Some(violation)) => Closing::Failed(violation),
         (_, None) => judge.close(&[]),
@@ -191,7 +197,7 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// A copy that goes on in the same way; none when the subject cannot be copied.
+    /// Returns a copy that continues identically, or `None` if the engine cannot be copied.
     pub(super) fn fork(&self) -> Option<Self> {
         Some(Self {
             plan: self.plan.clone(),
@@ -207,7 +213,8 @@ impl<J: Judge> Run<J> {
         })
     }
 
-    /// Goes another way from here on. Its plan says so, for whoever makes it again.
+    /// Reseeds all further random decisions with `salt`, and adds the branch to the plan so that a
+    /// replay takes it too.
     pub(super) fn branch(&mut self, salt: u64) {
         let event = self.world.events();
         self.world.branch(salt);
@@ -216,19 +223,20 @@ impl<J: Judge> Run<J> {
         self.taken += 1;
     }
 
-    /// The digest as it was when what counts was counted, or is now.
+    /// Returns the final digest if it is fixed, and otherwise the current digest.
     pub(super) fn digest(&self) -> u64 {
         let frozen = self.frozen.as_ref().map(|frozen| frozen.digest);
         frozen.unwrap_or_else(|| self.world.digest())
     }
 
-    /// Events, counted likewise: what comes after depends on who watches.
+    /// Returns the number of events, excluding those after the digest was fixed. The number of
+    /// those later events depends on instrumentation.
     pub(super) fn events(&self) -> u64 {
         let frozen = self.frozen.as_ref().map(|frozen| frozen.events);
         frozen.unwrap_or_else(|| self.world.events())
     }
 
-    /// To the end, after this blow. Its plan says so, for whoever makes it again.
+    /// Injects `strike`, adds it to the plan for replays, and runs to the end.
     pub(super) fn goes_on(&mut self, strike: &Strike) {
         let plan = Arc::make_mut(&mut self.plan);
         plan.strikes.insert(self.struck, strike.clone());
@@ -239,7 +247,8 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// To the end.
+    /// Runs to the end and stores the result in `self.failure`. An inconclusive audit takes
+    /// precedence over a pass and over an excused stall.
     pub(super) fn whole(&mut self) {
         let ended = loop {
             if self.phase == Phase::Over {
@@ -249,21 +258,22 @@ impl<J: Judge> Run<J> {
                 break Err(self.weighed(failure));
             }
         };
-        let (failure, doubt) = (ended.err(), self.doubt.take());
+        let (failure, inconclusive) = (ended.err(), self.doubt.take());
         let fails = |failure: &Failure| failure.class != Verdict::Excused;
-        self.failure = failure.clone().filter(fails).or(doubt).or(failure);
+        self.failure = failure.clone().filter(fails).or(inconclusive).or(failure);
     }
 
-    /// The run has panicked. Who watched may have, too, and then nothing more is known.
+    /// Ends the run after a panic. If the final checks also panic, reports the first panic.
     pub(super) fn panicked(&mut self, panic: &Caught) {
         self.uncounted |= self.world.forget_the_torn();
         let failure = Failure::of_panic(panic);
-        let weighed = caught(|| self.weighed(failure.clone()));
-        self.failure = Some(weighed.unwrap_or(failure));
+        let most_severe = caught(|| self.weighed(failure.clone()));
+        self.failure = Some(most_severe.unwrap_or(failure));
     }
 
-    /// Whatever ended the run, what clients saw until then is judged: a lost write weighs more than a stall,
-    /// and nobody who knows of the stall may miss it.
+    /// Checks the history of a run that `failure` ended early, and returns the more severe result.
+    ///
+    /// Without this, a known stall would hide a lost write in the same run.
     pub(super) fn weighed(&mut self, mut failure: Failure) -> Failure {
         if matches!(failure.class, Verdict::Liveness | Verdict::Expectation) {
             failure.message = with_note(failure.message, self.world.full_disks());
@@ -280,7 +290,7 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// The next event, and all that it leads to; or the end.
+    /// Handles the next event and the audits that it starts, or ends the run.
     pub(super) fn step(&mut self) -> Step {
         let events = self.world.events();
         if self.world.observer().1.is_some() {
@@ -309,8 +319,10 @@ impl<J: Judge> Run<J> {
         Ok(())
     }
 
-    /// The blow falls at the boundary to which a step was cut short. What was acknowledged so far,
-    /// any quorum must still know then, each alone, and what was just promised still holds.
+    /// Injects `strike` at the point where the last step was cut short.
+    ///
+    /// After a crash, audits that each quorum still holds all acknowledged writes, and that a
+    /// promise sent just before the crash still holds.
     pub(super) fn strike(&mut self, strike: &Strike) -> Step {
         self.world.blow_falls(strike);
         self.check()?;
@@ -323,7 +335,7 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// At most one event, or what is done between two.
+    /// Handles at most one event, or moves to the next phase.
     fn turn(&mut self) -> Step {
         match self.phase {
             Phase::Chaos => self.chaos(),
@@ -336,35 +348,41 @@ impl<J: Judge> Run<J> {
         }
     }
 
-    /// What the plan names, and the run never came by.
+    /// Describes the plan's branches, crash points and overrides that the run never reached.
     pub(super) fn unmatched(&self) -> Vec<String> {
         let left = self.plan.branches[self.taken..].iter();
         let branches = left.map(|branch| format!("the branch after event {}", branch.event));
         let strikes = self.plan.strikes[self.struck..].iter();
-        let strikes = strikes.map(|strike| format!("the strike at {strike}"));
+        let strikes = strikes.map(|strike| format!("the crash point at {strike}"));
         branches
             .chain(strikes)
             .chain(self.world.unmatched())
             .collect()
     }
 
-    /// A plan that names what never comes is not the one that somebody meant.
+    /// Makes the run inconclusive if it missed a part of its plan, since the run then differs from
+    /// the run that the plan describes.
     fn all_is_matched(&self) -> Step {
         let unmatched = self.unmatched();
         if unmatched.is_empty() {
             return Ok(());
         }
-        let message = format!("the plan names what never came: {}", unmatched.join("; "));
+        let message = format!(
+            "the run never reached these parts of its plan: {}",
+            unmatched.join("; ")
+        );
         Err(Failure::undecided(Undecided::Unmatched, message))
     }
 
-    /// One event, within the budget.
+    /// Handles one event, and enforces the limits on events, memory and stopped time.
     pub(super) fn event(&mut self) -> Step {
-        if self.world.events() >= self.plan.end.events {
-            return Err(Failure::undecided(
-                Undecided::Events,
-                "the budget of events ran out: a run that is merely long needs more `[end] events`",
-            ));
+        let budget = self.plan.end.events;
+        if self.world.events() >= budget {
+            let message = format!(
+                "the run used up its budget of {budget} events; if it is only long, raise \
+                 `[end] events`"
+            );
+            return Err(Failure::undecided(Undecided::Events, message));
         }
         let before = self.world.now();
         self.world.advance();
@@ -375,8 +393,9 @@ impl<J: Judge> Run<J> {
         self.check()
     }
 
-    /// A process that asks to be woken at once, again and again, stops the clock for everybody: a stall
-    /// whatever was damaged, and the end of the run also where nobody judges progress.
+    /// Detects a process that stops simulated time by always setting a deadline that is already
+    /// due. Corruption never excuses this. With the progress check disabled, the run is
+    /// inconclusive.
     fn time_goes_on(&mut self, before: Instant) -> Step {
         self.at_once += 1;
         if self.world.now() != before {
@@ -385,34 +404,36 @@ impl<J: Judge> Run<J> {
         if self.at_once != AT_ONE_INSTANT_MAX {
             return Ok(());
         }
-        let mut why = format!("the clock has stood still for {AT_ONE_INSTANT_MAX} events");
+        let mut message = format!("simulated time did not advance for {AT_ONE_INSTANT_MAX} events");
         if let Some(node) = self.world.restless() {
             let now = self.world.now();
-            why += &format!(": {node} asks to be woken at {now} or before, again and again");
+            message += &format!(": {node} keeps setting its deadline to {now} or earlier");
         }
         Err(if self.jury.has(Progress::NAME) {
-            Failure::new(Verdict::Liveness, Progress::NAME, why)
+            Failure::new(Verdict::Liveness, Progress::NAME, message)
         } else {
-            Failure::undecided(Undecided::Events, why)
+            Failure::undecided(Undecided::Events, message)
         })
     }
 
+    /// Fails if the world exceeds its memory limit.
     pub(super) fn weigh(&self) -> Step {
-        let most = length::memory(ACCOUNTED_BYTES_MAX, length::length(&self.plan.end));
-        if self.world.accounted_bytes() <= most {
+        let limit = length::memory(ACCOUNTED_BYTES_MAX, length::length(&self.plan.end));
+        if self.world.accounted_bytes() <= limit {
             return Ok(());
         }
         let mut message = format!(
-            "the run accounts for more than {} MiB before #{}",
-            most >> 20,
+            "the run exceeded its memory limit of {} MiB before event #{}",
+            limit >> 20,
             self.world.number()
         );
         if let Some((node, bytes)) = self.world.heaviest() {
-            message += &format!(", {node} alone for {} MiB", bytes >> 20);
+            message += &format!("; {node} uses the most, {} MiB", bytes >> 20);
         }
         Err(Failure::new(Verdict::Lost, OUT_OF_MEMORY, message))
     }
 
+    /// Fails if a replica halted without cause, an expectation failed or a checker stopped the run.
     pub(super) fn check(&self) -> Step {
         self.unexplained_halts()?;
         if !self.world.has_ended() {
@@ -425,12 +446,13 @@ impl<J: Judge> Run<J> {
             Some(violation) => Err(violation.into()),
             None => Err(Failure::undecided(
                 Undecided::Observer,
-                "the observer ended the run and did not say why",
+                "an observer stopped the run without reporting a violation",
             )),
         }
     }
 
-    /// One event, if one is due until then; otherwise it is that late now. Says whether it is.
+    /// Handles the next event if it is due by `end`. Otherwise advances the time to `end` and
+    /// returns true.
     pub(super) fn event_until(&mut self, end: Instant) -> Result<bool, Failure> {
         if self.world.next_at().is_some_and(|at| at <= end) {
             self.event()?;
@@ -440,26 +462,27 @@ impl<J: Judge> Run<J> {
         Ok(true)
     }
 
-    /// Lets a fork go on. What the planted bug does in it counts here, beyond what it had done before; a
-    /// panic says in which fork it was.
+    /// Calls `act` on an audit's fork, and turns a panic into a failure that cites `description`.
+    ///
+    /// The injected bug's counts in the fork, minus `bug_before`, are added to this run.
     pub(super) fn in_fork<A: Observer, T>(
         &mut self,
         fork: &mut World<A>,
-        before: (u64, u64),
-        why: &str,
+        bug_before: (u64, u64),
+        description: &str,
         act: impl FnOnce(&mut World<A>) -> T,
     ) -> Result<T, Failure> {
-        let came = caught(|| act(fork));
-        self.uncounted |= came.is_err() && fork.forget_the_torn();
-        self.world.count_audit(fork, before);
-        came.map_err(|panic| {
+        let result = caught(|| act(fork));
+        self.uncounted |= result.is_err() && fork.forget_the_torn();
+        self.world.count_audit(fork, bug_before);
+        result.map_err(|panic| {
             let failure = Failure::of_panic(&panic);
-            let message = format!("in a fork where {why}: {}", failure.message);
+            let message = format!("in a fork where {description}: {}", failure.message);
             Failure { message, ..failure }
         })
     }
 
-    /// Those that have not halted for good because of their disk.
+    /// Returns those of `nodes` that have not halted permanently because of corruption.
     pub(super) fn trusting(&self, nodes: &[Node]) -> Vec<Node> {
         nodes
             .iter()
@@ -468,7 +491,7 @@ impl<J: Judge> Run<J> {
             .collect()
     }
 
-    /// A replica that halted, and nothing that was done to it explains that.
+    /// Fails if a replica halted or reported corruption, and no injected fault explains it.
     pub(super) fn unexplained_halts(&self) -> Step {
         let Some(halt) = self.world.unexplained_halt() else {
             return Ok(());
@@ -478,38 +501,42 @@ impl<J: Judge> Run<J> {
         }
         let UnexplainedHalt { node, reason, .. } = halt;
         let message = if halt.damaged {
-            format!("{node} does not trust its disk, which nobody damaged: {reason}")
+            format!("{node} reported corruption, but its disk has no injected corruption: {reason}")
         } else {
-            format!("{node} halted, and nothing was done to it that explains that: {reason}")
+            format!("{node} halted, but no injected fault explains the halt: {reason}")
         };
         Err(Failure::new(Verdict::Safety, UNEXPLAINED_HALT, message))
     }
 
-    /// Whether something is damaged, and the scenario does not limit how much: silence is a pass then.
+    /// Whether a disk was corrupted or lost in a scenario with no corruption budget. The cluster
+    /// may then stop answering, but must not answer wrongly.
     pub(super) fn is_past_budget(&self) -> bool {
         self.budget == DamageBudget::None && self.world.was_damaged()
     }
 
-    /// Whether damage may be why the core is slow: that, or a victim had to be taken into it.
+    /// Whether corruption may explain a slow core: the run is past its budget, or the core was
+    /// enlarged and includes a replica whose disk was corrupted or lost.
     pub(super) fn is_impaired(&self) -> bool {
         let is_victim = |node: &Node| self.world.has_suffered(*node);
         self.is_past_budget()
             || self.plan.budget == DamageBudget::None && self.plan.heal.core.iter().any(is_victim)
     }
 
-    /// A stall, which damage excuses when it leaves no quorum of the core. If this check does not
-    /// judge, or past the budget, the run goes on.
-    pub(super) fn stall(&self, check: &str, lacks: &[String]) -> Step {
+    /// Reports a missed liveness deadline, with `symptoms` as the message.
+    ///
+    /// The stall is excused if corruption impairs the core or leaves it without a quorum. The run
+    /// continues if `check` is disabled or the run is past its corruption budget.
+    pub(super) fn stall(&self, check: &str, symptoms: &[String]) -> Step {
         if self.is_past_budget() || !self.jury.has(check) {
             return Ok(());
         }
-        let mut left = self.trusting(&self.plan.heal.core);
-        left.retain(|node| !self.world.repairs(*node));
+        let mut healthy = self.trusting(&self.plan.heal.core);
+        healthy.retain(|node| !self.world.repairs(*node));
         let mut quorums = self.world.quorums();
         if quorums.is_empty() {
             quorums = majorities(self.plan.cluster.replicas);
         }
-        let excused = (self.is_impaired() || !short_of(&quorums, &left).is_empty())
+        let excused = (self.is_impaired() || !short_of(&quorums, &healthy).is_empty())
             && self.world.unexplained_halt().is_none();
         Err(Failure::new(
             if excused {
@@ -518,7 +545,7 @@ impl<J: Judge> Run<J> {
                 Verdict::Liveness
             },
             check,
-            lacks.join("; "),
+            symptoms.join("; "),
         ))
     }
 }

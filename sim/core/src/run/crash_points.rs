@@ -1,17 +1,21 @@
-//! Crash points, one by one: a quiet run is walked event by event, and at each boundary of what a
-//! replica asks for it is struck in a fork.
+//! Systematic crash injection: steps through a short run and, at each crash point, injects a crash
+//! into a fork.
 //!
-//! A boundary is after something that a replica sent or asked of its disk, or after such a thing has
-//! ended. It dies there by a kill, by a loss of its power, or with all others by an outage, each time
-//! with another subset of what no sync covers, and comes back; or what it asks for next of its disk
-//! fails, with another subset of it on the media. The fork then goes on to its end, and all checks and
-//! audits judge it as they do any run.
+//! A crash point lies after each send and each disk operation of a replica, and after each
+//! completion of a disk operation. At each point, separate forks inject:
 //!
-//! What is walked next goes on from a strike that led into windows which the runs walked before
-//! never came by: recoveries, and what follows a failure. It is struck in those windows alone.
+//! - a kill, a power loss of the replica, or a power loss of all replicas, followed by a restart,
+//!   with different subsets of the unsynced data surviving;
+//! - a failure of the replica's next disk operation, with different subsets of it applied.
 //!
-//! What is not tried: two replicas struck apart from each other at once, and subsets of what several
-//! have unsynced at an outage, where all others keep nothing or everything.
+//! Each fork runs to its end under the usual checks and audits.
+//!
+//! Some [windows](Window) of disk activity occur only after a crash or an I/O error, for example
+//! during recovery. For those, the search repeats on a run that contains the earlier crash, and
+//! injects crashes only in the new windows.
+//!
+//! The search does not crash two replicas at independent points. When all replicas lose power, the
+//! subsets are not enumerated: each replica keeps either all or none of its unsynced data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,21 +39,23 @@ pub use boundary::ALL_SUBSETS_UP_TO;
 use boundary::{Before, subsets};
 pub use survey::{Blows, Crossed, Found, Survey};
 
-/// How far a walk goes.
+/// The limits of a crash-point search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bounds {
-    /// Forks at most.
+    /// The maximum number of forks.
     pub forks: u64,
-    /// Ways to fail after which it ends.
+    /// The search stops after this many distinct failures.
     pub failures: u64,
 }
 
-/// Walks over the crash points of this run. None when there is no such subject.
+/// Injects crashes at the crash points of a run, and calls `on_progress` after each event.
+///
+/// Returns `None` if the system under test is not in the catalog.
 #[must_use]
 pub fn crash_points(
     spec: &RunSpec,
     bounds: Bounds,
-    told: &mut dyn FnMut(&Survey),
+    on_progress: &mut dyn FnMut(&Survey),
 ) -> Option<Survey> {
     let mut walk = Walk {
         subject: catalog::find(&spec.subject)?,
@@ -57,7 +63,7 @@ pub fn crash_points(
         bounds,
         survey: Survey::default(),
         wanted: None,
-        told,
+        on_progress,
     };
     walk.all();
     Some(walk.survey)
@@ -65,16 +71,16 @@ pub fn crash_points(
 
 struct Walk<'a> {
     subject: &'static dyn Subject,
-    /// The run that is walked.
+    /// The base run of the current pass, including any crashes that lead to new windows.
     spec: RunSpec,
     bounds: Bounds,
     survey: Survey,
-    /// Only these windows are struck: whose each is, and from which event to which.
+    /// If set, the current pass injects crashes only in these intervals.
     wanted: Option<Vec<Stretch>>,
-    told: &'a mut dyn FnMut(&Survey),
+    on_progress: &'a mut dyn FnMut(&Survey),
 }
 
-/// A window that came, and when.
+/// One occurrence of a window on a replica, from event `first` to event `last` inclusive.
 #[derive(Clone, Copy, Debug)]
 struct Stretch {
     window: Window,
@@ -83,23 +89,23 @@ struct Stretch {
     last: u64,
 }
 
-/// Blows that fell into windows whose end has not come: by replica, class, the operation that began
-/// it, and whether that is done.
+/// The crashes injected into windows that have not ended yet. The key is the replica, the file
+/// class, the operation that opened the window, and whether that operation has completed.
 type Pending = BTreeMap<(Node, Class, Option<&'static str>, bool), Blows>;
 
 impl Walk<'_> {
-    /// The quiet run, and then what goes on from strikes, until no window is dark for want of a walk.
+    /// Makes one pass over the base run, then one pass for each crash that leads to a new window.
     fn all(&mut self) {
-        let whole = self.straight();
-        if whole.record.verdict.is_failure() {
-            return self.fails(Vec::new(), whole);
+        let base = self.straight();
+        if base.record.verdict.is_failure() {
+            return self.fails(Vec::new(), base);
         }
         self.walk();
         let mut walked = BTreeSet::new();
-        // Forks may be used up just as a walk ends: the next one shows whether anything is left.
+        // If a pass uses exactly the last fork, the next pass counts the crashes that remain.
         while self.survey.left_out == 0 && !self.has_found_enough() {
-            let dark = self.survey.windows.values().map(|crossed| &crossed.after);
-            let next = dark.filter(|after| !after.is_empty() && !walked.contains(*after));
+            let prefixes = self.survey.windows.values().map(|window| &window.after);
+            let next = prefixes.filter(|after| !after.is_empty() && !walked.contains(*after));
             let shortest = |after: &&Vec<Strike>| (after.len(), after[0].event);
             let Some(next) = next.min_by_key(shortest).cloned() else {
                 return;
@@ -116,8 +122,7 @@ impl Walk<'_> {
     }
 
     fn begin(&self) -> Run<Court> {
-        let court = self.court();
-        let mut run = Run::begin(&self.spec, self.subject, court);
+        let mut run = Run::begin(&self.spec, self.subject, self.court());
         run.world.watch_disks();
         run
     }
@@ -134,12 +139,12 @@ impl Walk<'_> {
         )
     }
 
-    /// The run in a straight line, as it is reproduced.
+    /// Runs the current plan from the start without forks, as a reproducer would.
     fn straight(&self) -> RunOutcome {
         run_judged(&self.spec, self.subject, self.court())
     }
 
-    /// A copy; of a subject that cannot be copied, the same run up to there again.
+    /// Copies `run`. If the engine cannot be copied, replays the run up to the same event.
     fn copy(&self, run: &Run<Court>) -> Run<Court> {
         run.fork().unwrap_or_else(|| {
             let mut again = self.begin();
@@ -148,7 +153,7 @@ impl Walk<'_> {
         })
     }
 
-    /// Walks over the run up to its heal, and strikes.
+    /// Makes one pass over the fault phase, injecting crashes after the plan's last crash.
     fn walk(&mut self) {
         self.survey.walked += 1;
         let first = self
@@ -165,7 +170,7 @@ impl Walk<'_> {
             if !caught(|| run.step()).is_ok_and(|step| step.is_ok()) {
                 return;
             }
-            let watch = run.world.watch().expect("it watches since it began");
+            let watch = run.world.watch().expect("`begin` enables window tracking");
             let ended = std::mem::take(&mut watch.ended);
             let event = copy.world.events();
             if let Some(stepped) = watch.stepped.take()
@@ -186,11 +191,11 @@ impl Walk<'_> {
                     self.survey.fell(window, &blows);
                 }
             }
-            (self.told)(&self.survey);
+            (self.on_progress)(&self.survey);
         }
     }
 
-    /// The first stretch of each window of this run that never came without a strike.
+    /// Returns the first occurrence in the current run of each window that no pass has covered.
     fn stretches(&self) -> Vec<Stretch> {
         let mut stretches: Vec<Stretch> = Vec::new();
         let mut began: BTreeMap<(Node, Class), u64> = BTreeMap::new();
@@ -200,15 +205,15 @@ impl Walk<'_> {
             if !caught(|| run.step()).is_ok_and(|step| step.is_ok()) {
                 break;
             }
-            let watch = run.world.watch().expect("it watches since it began");
+            let watch = run.world.watch().expect("`begin` enables window tracking");
             for (node, window) in std::mem::take(&mut watch.ended) {
                 let first = began.insert((node, window.class), event);
-                let is_dark = self
+                let is_uncovered = self
                     .survey
                     .windows
                     .get(&window)
                     .is_none_or(|known| known.seen == 0);
-                if is_dark && !stretches.iter().any(|known| known.window == window) {
+                if is_uncovered && !stretches.iter().any(|known| known.window == window) {
                     stretches.push(Stretch {
                         window,
                         node,
@@ -230,7 +235,7 @@ impl Walk<'_> {
         })
     }
 
-    /// Strikes at all boundaries of a step.
+    /// Injects crashes at every crash point of one step. `copy` is the run before that step.
     fn step(
         &mut self,
         copy: &Run<Court>,
@@ -245,10 +250,10 @@ impl Walk<'_> {
             by,
             keep: Vec::new(),
         };
-        let Some(mut whole) = self.cut(copy, &at(0, Blow::Kill)) else {
+        let Some(mut probe) = self.cut(copy, &at(0, Blow::Kill)) else {
             return;
         };
-        let now = whole.world.watch().map_or(0, |watch| watch.changes);
+        let now = probe.world.watch().map_or(0, |watch| watch.changes);
         let (boundaries, same) = before.boundaries(stepped, now > changes, now);
         self.survey.same += same;
         for after in boundaries {
@@ -266,8 +271,8 @@ impl Walk<'_> {
                 let Some(cut) = self.cut(copy, &at) else {
                     continue;
                 };
-                let things = cut.world.open_to(stepped.node, Blow::Failure);
-                for keep in self.subsets(&things) {
+                let unsynced = cut.world.open_to(stepped.node, Blow::Failure);
+                for keep in self.subsets(&unsynced) {
                     let strike = Strike { keep, ..at.clone() };
                     self.strike(copy, &cut, strike, pending);
                 }
@@ -275,7 +280,8 @@ impl Walk<'_> {
         }
     }
 
-    /// The run with its next step cut short; none when it does not come so far, as when it fails.
+    /// Returns a copy of the run after its next step, truncated at `strike`. Returns `None` if the
+    /// step fails or does not reach that point.
     fn cut(&self, copy: &Run<Court>, strike: &Strike) -> Option<Run<Court>> {
         let mut cut = self.copy(copy);
         cut.world.cut_short(strike);
@@ -283,7 +289,7 @@ impl Walk<'_> {
         (stepped.is_ok_and(|step| step.is_ok()) && cut.world.take_cut()).then_some(cut)
     }
 
-    /// The deaths of a replica at a boundary.
+    /// Returns the variants of a crash of `node` at the point `at`.
     fn deaths(&mut self, cut: &Run<Court>, node: Node, at: &Strike) -> Vec<Strike> {
         let mut deaths = Vec::new();
         let strike = |by, keep| Strike {
@@ -291,21 +297,22 @@ impl Walk<'_> {
             keep,
             ..at.clone()
         };
-        let [landing, loose] = [Blow::Kill, Blow::PowerLoss].map(|by| cut.world.open_to(node, by));
-        for (by, things) in [(Blow::Kill, &landing), (Blow::PowerLoss, &loose)] {
-            // With nothing unsynced a loss of power is a kill.
-            if by == Blow::PowerLoss && things.is_empty() {
+        let [in_flight, unsynced] =
+            [Blow::Kill, Blow::PowerLoss].map(|by| cut.world.open_to(node, by));
+        for (by, items) in [(Blow::Kill, &in_flight), (Blow::PowerLoss, &unsynced)] {
+            // Without unsynced data, a power loss is equivalent to a kill.
+            if by == Blow::PowerLoss && items.is_empty() {
                 continue;
             }
-            let sets = self.subsets(things);
+            let sets = self.subsets(items);
             deaths.extend(sets.into_iter().map(|keep| strike(by, keep)));
         }
-        let extremes: BTreeSet<Vec<Loose>> = [Vec::new(), loose].into();
+        let extremes: BTreeSet<Vec<Loose>> = [Vec::new(), unsynced].into();
         let others = (0..self.spec.plan.cluster.replicas)
             .map(Node)
             .filter(|other| *other != node);
         let mut elsewhere = others.map(|other| cut.world.open_to(other, Blow::Outage));
-        let differs = elsewhere.any(|loose| !loose.is_empty());
+        let differs = elsewhere.any(|items| !items.is_empty());
         for keep in extremes {
             deaths.push(strike(Blow::Outage, keep.clone()));
             deaths.extend(differs.then(|| strike(Blow::OutageKeptElsewhere, keep)));
@@ -313,16 +320,16 @@ impl Walk<'_> {
         deaths
     }
 
-    /// Which of these things survive, in turn.
-    fn subsets(&mut self, things: &[Loose]) -> Vec<Vec<Loose>> {
-        let (sets, sampled) = subsets(things);
+    /// Returns the subsets of `items` to try as survivors, and updates the statistics.
+    fn subsets(&mut self, items: &[Loose]) -> Vec<Vec<Loose>> {
+        let (sets, sampled) = subsets(items);
         self.survey.sampled += u64::from(sampled);
-        self.survey.loose += u64::from(!things.is_empty());
-        self.survey.loosest = self.survey.loosest.max(things.len());
+        self.survey.loose += u64::from(!items.is_empty());
+        self.survey.loosest = self.survey.loosest.max(items.len());
         sets
     }
 
-    /// Strikes, and judges what comes of it.
+    /// Injects `strike` into a fork of `cut`, runs the fork to its end, and records the result.
     fn strike(
         &mut self,
         copy: &Run<Court>,
@@ -334,17 +341,17 @@ impl Walk<'_> {
             self.survey.left_out += 1;
             return;
         }
-        // Whoever cannot be copied is cut anew.
+        // If the engine cannot be copied, replay the run up to the crash point.
         let fork = cut.fork().or_else(|| self.cut(copy, &strike));
         let Some(mut fork) = fork else { return };
         self.survey.forks += 1;
-        let blow = strike.by as usize;
-        self.survey.blows[blow] += 1;
+        let kind = strike.by as usize;
+        self.survey.blows[kind] += 1;
         let node = Node(strike.replica - 1);
-        let watch = fork.world.watch().expect("it watches since it began");
+        let watch = fork.world.watch().expect("`begin` enables window tracking");
         for window in watch.open(node) {
             let key = (node, window.class, window.from, window.to.is_some());
-            pending.entry(key).or_default()[blow] += 1;
+            pending.entry(key).or_default()[kind] += 1;
         }
         let failure = match caught(|| fork.goes_on(&strike)) {
             Ok(()) => fork.failure.take(),
@@ -372,7 +379,7 @@ impl Walk<'_> {
         }
     }
 
-    /// A fork failed: so must the straight line.
+    /// Replays a failed fork from the start, and records either the failure or nondeterminism.
     fn failed(&mut self, strike: Strike, failure: &Failure) {
         let mut strikes = self.spec.plan.strikes.clone();
         strikes.push(strike.clone());

@@ -1,5 +1,7 @@
-//! The fencing audit: at sampled promises, and votes where audits are aimed, the run forks, and no write
-//! that was acknowledged may be gone. See [`world::fencing`](crate::world) for what happens in the fork.
+//! The fencing audit: checks that a promise keeps older leaders from committing.
+//!
+//! The run forks at sampled promises, and under black-box checks also at sampled accepts. The fork
+//! injects one [`Trial`], and must lose no acknowledged write.
 
 use synod_adapter::time::Span;
 use synod_check::checkers::jury::FENCING_AUDIT;
@@ -12,14 +14,15 @@ use super::course::{Run, Step, last_word};
 use crate::world::pledge::{Pledge, Trial};
 use crate::world::world::World;
 
-/// Each round of requests in the fork is waited for as long as so many elections take at most.
+/// The timeout of each round of client requests in a fork, in maximum election timeouts.
 const ELECTIONS: u64 = 4;
-/// A run has so many of these audits at most: some engines take a new ballot for each operation.
+/// A run starts no further fencing audit after this many forks. The limit matters for engines that
+/// use a new ballot for each operation.
 const AUDITS_MAX: u64 = 400;
 
 impl<J: Judge> Run<J> {
-    /// What was just pledged keeps out whoever led before. That nobody answers in the fork is no
-    /// failure.
+    /// Runs each of the trials of `pledge` in a fork of its own. Only safety is checked: a fork may
+    /// stall.
     pub(super) fn fencing_audit(&mut self, pledge: &Pledge) -> Step {
         if !self.jury.has(FENCING_AUDIT) || self.fences >= AUDITS_MAX {
             return Ok(());
@@ -37,34 +40,38 @@ impl<J: Judge> Run<J> {
         let (_, election) = self.plan.cluster.knobs.election_timeout;
         let within = Span(election.0.saturating_mul(ELECTIONS));
         let before = self.world.bug();
-        let (pledged, tried) = (pledge.words(), trial.words());
-        let why = pledge.story(trial);
-        let came = self.in_fork(&mut fork, before, &why, |fork| {
+        let (pledged, fault) = (pledge.words(), trial.words());
+        let description = pledge.story(trial);
+        let result = self.in_fork(&mut fork, before, &description, |fork| {
             fork.put_through(pledge, trial);
             fork.observer_mut().0.judge_clients();
             hear_out(fork, pledge, trial, within);
         });
-        let closing = last_word(&mut fork.observer_mut().0, &came);
-        if came.is_err() || matches!(closing, Closing::Failed(_)) {
-            // The story of the failure is the fork's.
+        let closing = last_word(&mut fork.observer_mut().0, &result);
+        if result.is_err() || matches!(closing, Closing::Failed(_)) {
+            // Report the fork's event log and history, which contain the failure.
             self.world.observer_mut().1 = fork.observer_mut().1.take();
         }
         match closing {
-            Closing::Passed => came,
+            Closing::Passed => result,
             Closing::Unknown { check, message } => {
                 let message = format!(
-                    "{pledged}, and whether that kept others out is not known ({check}): {message}"
+                    "{pledged}, but the audit could not verify that older leaders are fenced \
+                     ({check}): {message}"
                 );
                 self.doubt.get_or_insert_with(|| {
                     Failure::new(Verdict::Inconclusive, FENCING_AUDIT, message)
                 });
-                came
+                result
             }
             Closing::Failed(Violation { check, message }) => {
                 let message = if fork.let_through() {
-                    format!("{pledged}, {tried}, and that kept nobody out ({check}): {message}")
+                    format!(
+                        "{pledged}, {fault}, and then wrongly accepted a proposal with a lower \
+                         ballot ({check}): {message}"
+                    )
                 } else {
-                    format!("in a fork where {why} ({check}): {message}")
+                    format!("in a fork where {description} ({check}): {message}")
                 };
                 Err(Failure::new(Verdict::Safety, FENCING_AUDIT, message))
             }
@@ -72,31 +79,30 @@ impl<J: Judge> Run<J> {
     }
 }
 
-/// The others go on without the candidate, or beside it, and whoever is left then is asked for all that it
-/// knows.
+/// Completes a trial: the other replicas commit writes that the candidate does not see, then the
+/// candidate is reconnected and a client reads every key.
 fn hear_out<O: Observer>(fork: &mut World<O>, pledge: &Pledge, trial: Trial, within: Span) {
-    let goes_on = if trial == Trial::Succession {
+    let can_continue = if trial == Trial::Succession {
         fork.succeed(pledge)
     } else {
-        let beyond = fork.beyond_bridge(pledge);
+        let old_leader_side = fork.beyond_bridge(pledge);
         let asked = fork.ask_progress(within);
-        let goes_on = fork.run_until_answered(asked, fork.now() + within);
+        let can_continue = fork.run_until_answered(asked, fork.now() + within);
         if fork.has_ended() {
             return;
         }
         if trial == Trial::Bridge {
-            fork.leave_alone(&beyond);
+            fork.leave_alone(&old_leader_side);
         } else {
             fork.all_but_candidate_restart(pledge, trial);
         }
-        goes_on
+        can_continue
     };
-    // What has failed ends there.
     if fork.has_ended() {
         return;
     }
     fork.hear_candidate();
-    if goes_on {
+    if can_continue {
         let asked = fork.ask_for_every_key(within);
         fork.run_until_answered(asked, fork.now() + within);
     }
@@ -117,7 +123,7 @@ mod tests {
     use synod_scenario::fault::{Cut, Fault, Partition, Spots, Who};
     use synod_scenario::plan::{Distribution, Healing, Plan, Verb, When};
 
-    /// Leaders are cut off again and again.
+    /// Returns a plan that isolates the leader five times.
     fn without_leader(replicas: u8, seed: u64) -> Plan {
         let leader = Partition::Cut {
             cut: Cut::IsolateLeader,
@@ -133,7 +139,7 @@ mod tests {
         }
     }
 
-    /// How many audits there were in runs of such plans, and what the first says that fails.
+    /// Runs up to `seeds` seeds. Returns the number of audits, and the first audit failure.
     fn audits(seeds: u64, plan: impl Fn(u64) -> Plan, bug: Option<&str>) -> (u64, Option<String>) {
         let mut fences = 0;
         for seed in 0..seeds {
@@ -148,28 +154,28 @@ mod tests {
             fences += record.checks.get(FENCING_AUDIT).copied().unwrap_or(0);
             assert!(bug.is_some() || record.verdict == Verdict::Pass);
             if record.check.as_deref() == Some(FENCING_AUDIT) {
-                let (_, triggered) = record.bug.expect("one is planted");
-                assert!(triggered > 0, "what it does in a fork counts");
+                let (_, triggered) = record.bug.expect("a bug is injected");
+                assert!(triggered > 0, "triggers in a fork must be counted");
                 return (fences, record.message);
             }
         }
         (fences, None)
     }
 
-    /// Audits of such plans pass, and each of these bugs fails one, which says this.
+    /// Asserts that the audits pass without a bug and detect each of `bugs`. Returns the messages.
     #[track_caller]
     fn finds(seeds: u64, plan: impl Fn(u64) -> Plan, bugs: &[&str]) -> Vec<String> {
         let (fences, failed) = audits(seeds, &plan, None);
         assert!(fences > 30 && failed.is_none(), "{fences}: {failed:?}");
         let find = |bug: &&str| {
             let (fences, failed) = audits(seeds, &plan, Some(bug));
-            failed.unwrap_or_else(|| panic!("{bug}: none of {fences}"))
+            failed.unwrap_or_else(|| panic!("{bug} passed all {fences} audits"))
         };
         bugs.iter().map(find).collect()
     }
 
     #[test]
-    fn promises_are_tried_while_a_script_is_under_way_and_it_ends_with_the_run() {
+    fn promises_are_audited_while_a_script_is_running() {
         let scripted = |seed| {
             let mut plan = without_leader(3, seed);
             plan.script = vec![synod_scenario::plan::Step {
@@ -183,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_bug_does_while_a_promise_is_tried_counts() {
+    fn bug_triggers_in_a_fencing_fork_are_counted() {
         let mut forks = 0;
         for seed in 0..200 {
             let spec = RunSpec {
@@ -191,26 +197,29 @@ mod tests {
                 ..RunSpec::new(without_leader(3, seed))
             };
             let record = run(&spec).record;
-            let (_, triggered) = record.bug.expect("one is planted");
+            let (_, triggered) = record.bug.expect("a bug is injected");
             assert!(triggered > 0 || record.verdict == Verdict::Pass, "{seed}");
             let message = record.message.unwrap_or_default();
             forks += u32::from(message.starts_with("in a fork"));
         }
-        assert!(forks > 0, "no fork saw it");
+        assert!(forks > 0, "no fork detected the bug");
     }
 
     #[test]
-    fn a_promise_that_is_lost_with_the_power_keeps_nobody_out() {
+    fn detects_a_promise_lost_in_a_power_loss() {
         let found = finds(
             60,
             |seed| without_leader(3, seed),
             &["promise-before-fsync", "hardstate-file-unsynced"],
         );
-        let fell = |message: &String| message.contains(", and that kept nobody out (");
-        assert!(found.iter().all(fell), "{found:?}");
+        let is_broken = |message: &String| {
+            message.contains(", and then wrongly accepted a proposal with a lower ballot (")
+        };
+        assert!(found.iter().all(is_broken), "{found:?}");
     }
 
-    /// Such plans in which this fault is possible, and changes nothing but what an audit does.
+    /// Returns plans that contain `fault`. The fault has no effect on the run itself, but allows
+    /// audits to inject a fault of its kind.
     fn possible(fault: Fault) -> impl Fn(u64) -> Plan {
         move |seed| {
             let mut plan = without_leader(3, seed);
@@ -221,11 +230,14 @@ mod tests {
         }
     }
 
-    /// Audits find this bug where the fault is possible, and not without it.
+    /// Asserts that the audits detect `bug` if and only if the plan contains `fault`.
     #[track_caller]
     fn needs(fault: Fault, bug: &str) {
         let (_, failed) = audits(60, |seed| without_leader(3, seed), Some(bug));
-        assert_eq!(failed, None, "{bug}: nothing does that to a promise there");
+        assert_eq!(
+            failed, None,
+            "{bug}: an audit injected a fault that the plan lacks"
+        );
         finds(100, possible(fault), &[bug]);
     }
 
@@ -237,36 +249,36 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_that_is_forgotten_because_it_rots_keeps_nobody_out() {
+    fn detects_a_promise_forgotten_after_corruption() {
         needs(rot(), "corrupt-promise-is-fresh-start");
     }
 
     #[test]
-    fn a_promise_of_which_one_copy_is_old_keeps_nobody_out() {
+    fn detects_a_promise_with_one_stale_copy() {
         needs(rot(), "promise-raises-one-copy");
     }
 
     #[test]
-    fn a_promise_that_is_lost_with_the_disk_keeps_nobody_out() {
-        let nobody = Who::Nodes(Vec::new());
-        needs(Fault::DiskLoss(nobody), "amnesiac-rejoins-as-voter");
+    fn detects_a_promise_lost_with_the_disk() {
+        let no_replica = Who::Nodes(Vec::new());
+        needs(Fault::DiskLoss(no_replica), "amnesiac-rejoins-as-voter");
     }
 
     #[test]
-    fn a_vote_that_nobody_promised_before_keeps_out_as_well() {
+    fn detects_an_accept_that_does_not_raise_the_promise() {
         let plan = |seed| {
             let mut plan = without_leader(5, seed);
             plan.network.loss = 200_000;
             plan
         };
         finds(300, plan, &[]);
-        // One run of some hundreds has such a vote at the right moment.
+        // Only one run in several hundred has such an accept at the right time.
         let (fences, failed) = audits(3000, plan, Some("accept-does-not-raise-promise"));
-        assert!(failed.is_some(), "none of {fences}");
+        assert!(failed.is_some(), "the bug passed all {fences} audits");
     }
 
     #[test]
-    fn what_nobody_holds_is_audited_when_it_is_acknowledged() {
+    fn write_acknowledged_without_a_durable_quorum_is_audited_at_once() {
         for seed in 0..10 {
             let mut plan = Plan {
                 seed,
@@ -291,9 +303,9 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_that_counts_twice_is_kept_and_fails_its_fork() {
+    fn detects_a_duplicated_promise_that_is_counted_twice() {
         let bug = "promise-counted-twice";
-        // Copies are possible, and none is made but by an audit.
+        // At a rate of 1 ppm, duplication is allowed but in practice happens only in audits.
         let copied = |duplicate| {
             move |seed| {
                 let mut plan = without_leader(5, seed);
@@ -302,9 +314,14 @@ mod tests {
             }
         };
         let (_, failed) = audits(60, copied(0), Some(bug));
-        assert_eq!(failed, None, "nothing comes twice where nothing is copied");
+        assert_eq!(
+            failed, None,
+            "audits must not duplicate if the plan does not"
+        );
         let found = finds(100, copied(1), &[bug]);
-        let (fork, _) = found[0].split_once(" (").expect("the check that saw it");
+        let (fork, _) = found[0]
+            .split_once(" (")
+            .expect("the message names a check");
         assert!(fork.starts_with("in a fork where r") && fork.ends_with(" and was heard twice"));
     }
 }

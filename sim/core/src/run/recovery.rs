@@ -1,4 +1,4 @@
-//! After the heal: does the cluster come back, and how soon?
+//! The recovery phase: checks that the healed cluster makes progress, and how quickly.
 
 use std::sync::Arc;
 
@@ -15,19 +15,19 @@ use super::course::{Phase, Round, Run, Step};
 use super::oracle;
 use crate::world::world::World;
 
-/// Each client of the workload writes so many times, one after the other.
+/// The number of consecutive writes that each workload client performs after the heal.
 const ROUNDS: usize = 5;
 
-/// A slow recovery is made again so many times.
+/// The number of re-runs that must also recover slowly before `recovery-time` fails.
 const CONFIRMATIONS: u64 = 3;
 
+/// Returns the longest of these latencies, which are in microseconds.
 fn slowest(waits: &[u64]) -> Span {
     Span(waits.iter().max().map_or(0, |wait| wait * 1000))
 }
 
 impl<J: Judge> Run<J> {
-    /// The core comes back; each client must get its writes through, what it had under way must come
-    /// to an end, and each replica of the core must take part.
+    /// Heals the core and starts the first round of writes.
     pub(super) fn heal(&mut self) {
         self.in_weather = self.world.delivered();
         self.healed_after = self.world.events();
@@ -50,8 +50,11 @@ impl<J: Judge> Run<J> {
         });
     }
 
-    /// Each client writes once, and waits for the answer until the end. How long they waited: those
-    /// without an answer to the end, unless nobody owes one.
+    /// Advances a round of writes. The round ends when every write is acknowledged, every request
+    /// from the fault phase has ended, and every core replica is ready.
+    ///
+    /// If the run continues past the deadline, an unanswered write is recorded with the time until
+    /// the deadline, unless the run is past its corruption budget.
     pub(super) fn writes(&mut self, round: Round) -> Step {
         let Round {
             number,
@@ -62,8 +65,8 @@ impl<J: Judge> Run<J> {
         let (answered, given_up) = self.world.answered();
         let waited = (self.world.now() - begin).0 / 1000;
         self.waits.round.resize(answered, waited);
-        let under_way = self.world.under_way();
-        if answered == asked && under_way == 0 && self.world.are_ready(&self.core) {
+        let in_flight = self.world.under_way();
+        if answered == asked && in_flight == 0 && self.world.are_ready(&self.core) {
             return self.end_round(round);
         }
         if given_up > 0 && self.world.now() < end {
@@ -76,16 +79,17 @@ impl<J: Judge> Run<J> {
                 _ => format!("write {} of {ROUNDS}", number + 1),
             };
             let within = self.plan.heal.progress_within;
-            let mut lacks = vec![format!(
-                "{answered} of {asked} clients had {write} answered within {within}"
+            let mut symptoms = vec![format!(
+                "the cluster did not recover within {within} of the heal: \
+                 {answered} of {asked} clients completed {write}"
             )];
-            if under_way > 0 {
-                lacks.push(format!(
-                    "{under_way} requests that were under way at the heal have no answer"
+            if in_flight > 0 {
+                symptoms.push(format!(
+                    "{in_flight} requests that were in flight at the heal got no reply"
                 ));
             }
-            lacks.extend(self.world.behind(&self.core));
-            self.stall(Progress::NAME, &lacks)?;
+            symptoms.extend(self.world.behind(&self.core));
+            self.stall(Progress::NAME, &symptoms)?;
             if !self.is_past_budget() {
                 self.waits.round.resize(asked, (end - begin).0 / 1000);
             }
@@ -113,7 +117,7 @@ impl<J: Judge> Run<J> {
         Ok(())
     }
 
-    /// A little quiet, so that whoever follows can catch up.
+    /// Leaves the cluster idle so that followers can catch up, then starts the final reads.
     pub(super) fn quiet(&mut self, until: Instant) -> Step {
         if self.event_until(until)? {
             self.ask_for_every_key();
@@ -121,8 +125,10 @@ impl<J: Judge> Run<J> {
         Ok(())
     }
 
-    /// One slow recovery may be bad luck: a lost message, two candidates at once. The run is made
-    /// again, and branches before the heal; when that is too slow every time, it is the cluster.
+    /// Checks the latency of the first writes after the heal.
+    ///
+    /// One slow recovery may be bad luck, such as a lost message or duelling candidates. The check
+    /// therefore fails only if recovery is also slow in every re-run that branches at the heal.
     fn judge_first_answers(&self) -> Step {
         let within = self.plan.heal.first_answer_within;
         let slow = |waits: &[u64]| waits.iter().any(|wait| wait * 1000 > within.0);
@@ -142,14 +148,14 @@ impl<J: Judge> Run<J> {
             Verdict::Liveness,
             RECOVERY_TIME,
             format!(
-                "after the heal a client waits too long for its first answer, whatever else \
-                 happens: {} (`heal.first-answer-within` is {within})",
+                "recovery is too slow: the first write after the heal took {} in this run and \
+                 {CONFIRMATIONS} re-runs, but `heal.first-answer-within` is {within}",
                 longest.join(", ")
             ),
         ))
     }
 
-    /// The same run from its beginning, with nobody who judges it, on another way from the heal on.
+    /// Returns this run at its start, without checks, and with a branch at the heal.
     fn branching_at_the_heal(&self, salt: u64) -> Run<()> {
         let event = self.healed_after;
         let mut plan = Plan::clone(&self.plan);
@@ -169,6 +175,7 @@ impl<J: Judge> Run<J> {
         Run::new(plan, false, world, Jury::nobody())
     }
 
+    /// Runs until the first round of writes ends, and returns its latencies in microseconds.
     fn until_first_answers(mut self) -> Result<Vec<u64>, Failure> {
         let is_before =
             |phase| matches!(phase, Phase::Chaos | Phase::Writes(Round { number: 0, .. }));

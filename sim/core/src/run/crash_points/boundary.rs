@@ -1,4 +1,4 @@
-//! The boundaries of a step at which a replica is struck, and what of its disk survives then.
+//! Selects the crash points of a step, and the subsets of unsynced data that survive a crash.
 
 use std::collections::BTreeMap;
 
@@ -7,56 +7,65 @@ use synod_scenario::choices::loose::Loose;
 
 use crate::world::watch::{Asked, Stepped};
 
-/// Of so many things at most every subset is tried.
+/// The largest number of unsynced items for which every subset of survivors is tried.
 pub const ALL_SUBSETS_UP_TO: usize = 4;
 
-/// What was struck before, so that a boundary is not struck twice: what a replica said, word for
-/// word, and how much had changed on all disks.
+/// Skips crash points that are equivalent to an earlier point.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Before {
-    said: BTreeMap<(Node, Asked), u64>,
+    /// For each distinct message, the number of disk changes in the cluster when it was last sent.
+    last_sent: BTreeMap<(Node, Asked), u64>,
 }
 
 impl Before {
-    /// After how many of the things that were asked for a death differs from one before: where a
-    /// change of a disk has ended just now, or was asked for, or something was said for the first
-    /// time since the last change on any disk. The others are told in how many they are.
-    pub fn boundaries(&mut self, stepped: &Stepped, ended: bool, changes: u64) -> (Vec<u32>, u64) {
-        let mut differ = Vec::new();
-        if ended {
-            differ.push(0);
+    /// Returns the crash points of a step, as counts of preceding outputs, and the number skipped.
+    ///
+    /// A point is kept if it follows the completion of a disk change (`completed`), the submission
+    /// of a disk change, or the first send of a message since any disk last changed. `changes` is
+    /// the number of disk changes in the cluster so far.
+    pub fn boundaries(
+        &mut self,
+        stepped: &Stepped,
+        completed: bool,
+        changes: u64,
+    ) -> (Vec<u32>, u64) {
+        let mut points = Vec::new();
+        if completed {
+            points.push(0);
         }
         for (asked, after) in stepped.asked.iter().zip(1..) {
             let is_new = match asked {
                 Asked::Change => true,
                 Asked::Read | Asked::Nothing => false,
                 Asked::Send(..) | Asked::Reply(..) => {
-                    self.said.insert((stepped.node, *asked), changes) != Some(changes)
+                    self.last_sent.insert((stepped.node, *asked), changes) != Some(changes)
                 }
             };
-            differ.extend(is_new.then_some(after));
+            points.extend(is_new.then_some(after));
         }
         let all = 1 + stepped.asked.len() as u64;
-        let same = all - differ.len() as u64;
-        (differ, same)
+        let skipped = all - points.len() as u64;
+        (points, skipped)
     }
 }
 
-/// Which of these things survive: every subset of few, and of many nothing, everything, each alone
-/// and each one missing. Says whether that is a sample.
-pub(super) fn subsets(things: &[Loose]) -> (Vec<Vec<Loose>>, bool) {
+/// Returns the subsets of `items` to try as survivors, and whether they are only a sample.
+///
+/// Above [`ALL_SUBSETS_UP_TO`] items, the sample is: none, all, each item alone, and all but each
+/// item.
+pub(super) fn subsets(items: &[Loose]) -> (Vec<Vec<Loose>>, bool) {
     let of = |keeps: &dyn Fn(usize) -> bool| -> Vec<Loose> {
-        let all = things.iter().enumerate();
+        let all = items.iter().enumerate();
         all.filter(|(at, _)| keeps(*at))
-            .map(|(_, thing)| *thing)
+            .map(|(_, item)| *item)
             .collect()
     };
-    if things.len() <= ALL_SUBSETS_UP_TO {
-        let all = 0..1_u32 << things.len();
+    if items.len() <= ALL_SUBSETS_UP_TO {
+        let all = 0..1_u32 << items.len();
         return (all.map(|set| of(&|at| set >> at & 1 == 1)).collect(), false);
     }
     let mut sample = vec![of(&|_| false), of(&|_| true)];
-    for one in 0..things.len() {
+    for one in 0..items.len() {
         sample.push(of(&|at| at == one));
         sample.push(of(&|at| at != one));
     }
@@ -72,24 +81,24 @@ mod tests {
     use super::*;
     use synod_scenario::choices::loose::Part;
 
-    fn things(count: u32) -> Vec<Loose> {
-        let thing = |sector| Loose {
-            file: FileName::new("log-1").expect("a name"),
+    fn sectors(count: u32) -> Vec<Loose> {
+        let item = |sector| Loose {
+            file: FileName::new("log-1").expect("the name is valid"),
             part: Part::Sector(sector),
         };
-        (0..count).map(thing).collect()
+        (0..count).map(item).collect()
     }
 
     #[test]
-    fn of_few_things_every_subset_and_of_many_the_extremes() {
+    fn small_sets_are_enumerated_and_large_sets_are_sampled() {
         for (count, sets) in [(0, 1), (1, 2), (4, 16), (5, 12), (30, 62)] {
-            let things = things(count);
-            let (found, sampled) = subsets(&things);
+            let items = sectors(count);
+            let (found, sampled) = subsets(&items);
             assert_eq!(found.len(), sets, "{count}");
             assert_eq!(found.iter().collect::<BTreeSet<_>>().len(), sets, "{count}");
             assert_eq!(sampled, count > 4);
             let sizes: BTreeSet<usize> = found.iter().map(Vec::len).collect();
-            let count = things.len();
+            let count = items.len();
             for size in [0, 1, count.saturating_sub(1), count] {
                 assert!(size > count || sizes.contains(&size), "{size} of {count}");
             }
@@ -97,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_said_again_is_no_boundary_until_a_disk_changes() {
+    fn repeated_message_is_skipped_until_a_disk_changes() {
         let node = Node(1);
         let beat = Asked::Send(Node(0), 9);
         let stepped = Stepped {

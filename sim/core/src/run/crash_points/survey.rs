@@ -1,4 +1,4 @@
-//! What a walk over crash points gives: the ledger of windows, the counts, and what failed.
+//! The result of a crash-point search: coverage of windows, statistics and failures.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,35 +8,35 @@ use synod_scenario::choices::strike::{Blow, Strike};
 
 use crate::world::watch::Window;
 
-/// How often each blow fell, by [`Blow::ALL`].
+/// The number of injected crashes of each kind, in the order of [`Blow::ALL`].
 pub type Blows = [u64; Blow::ALL.len()];
 
-/// A window of the ledger.
+/// The coverage of one [`Window`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Crossed {
-    /// How often it came in the runs that were walked.
+    /// The number of occurrences of the window in the base runs of all passes.
     pub seen: u64,
-    /// How often each blow fell into it.
+    /// The crashes injected into the window.
     pub blows: Blows,
-    /// What led to it, when it never came without a strike.
+    /// The crashes that lead to the window, if it has occurred only in forks so far.
     pub after: Vec<Strike>,
 }
 
-/// A run that failed after these strikes.
+/// One distinct failure.
 #[derive(Clone, Debug)]
 pub struct Found {
-    /// What struck it; nothing, when the run fails by itself.
+    /// The crashes that cause the failure. Empty if the run fails without any.
     pub strikes: Vec<Strike>,
-    /// Forks until then.
+    /// The number of forks made when the failure was first found.
     pub forks: u64,
-    /// The same in a straight line.
+    /// The record of replaying the failure from the start.
     pub record: RunRecord,
-    /// How many forks failed in this way.
+    /// The number of forks that failed with the same fingerprint.
     pub count: u64,
 }
 
 impl Found {
-    /// What it has in common with failures that look alike.
+    /// Returns the fingerprint of the failure.
     #[must_use]
     pub fn fingerprint(&self) -> String {
         let of = |text: &Option<String>| text.clone().unwrap_or_default();
@@ -44,51 +44,52 @@ impl Found {
     }
 }
 
-/// What a walk gives.
+/// The result of a crash-point search.
 #[derive(Clone, Debug, Default)]
 pub struct Survey {
-    /// Runs that were walked: the quiet one, and those that go on from a strike.
+    /// The number of passes: one over the base run, and one per crash that led to a new window.
     pub walked: u64,
-    /// Boundaries at which replicas were struck.
+    /// The number of crash points tried.
     pub points: u64,
-    /// Boundaries at which nothing had changed since one that was struck.
+    /// The number of crash points skipped as equivalent to an earlier point.
     pub same: u64,
-    /// Strikes, each of them a run of its own.
+    /// The number of injected crashes, each in a fork of its own.
     pub forks: u64,
-    /// How they were made.
+    /// The number of forks of each kind of crash.
     pub blows: Blows,
-    /// Deaths of which what survives is a sample of the subsets.
+    /// The number of times that only a sample of the subsets of survivors was tried.
     pub sampled: u64,
-    /// Deaths at which something was unsynced.
+    /// The number of times that subsets were taken of a non-empty set of unsynced items.
     pub loose: u64,
-    /// The most that was unsynced at one of them.
+    /// The largest number of unsynced items at one crash point.
     pub loosest: usize,
-    /// Strikes that were left out of the walk in which the budget was used up. Further walks may have more.
+    /// The number of crashes skipped in the pass that reached a limit. Later passes are not
+    /// counted.
     pub left_out: u64,
-    /// Forks that no check could decide.
+    /// The number of inconclusive forks.
     pub undecided: u64,
-    /// The checks that compared something in a fork.
+    /// The checks that made at least one comparison in a fork.
     pub compared: BTreeSet<String>,
-    /// Every window that was seen.
+    /// The coverage of every window that occurred.
     pub windows: BTreeMap<Window, Crossed>,
-    /// One run for each way to fail.
+    /// One entry per distinct failure.
     pub found: Vec<Found>,
-    /// A fork that failed and a straight line that did not end in the same way.
+    /// The crashes whose fork failed, but whose replay from the start ended differently.
     pub nondeterministic: Vec<Strike>,
 }
 
 impl Survey {
-    /// The windows into which no blow of these fell.
-    pub fn dark(&self, blows: &[Blow]) -> impl Iterator<Item = (&Window, &Crossed)> {
-        let blows = blows.to_vec();
-        let lit = move |crossed: &Crossed| {
-            let all = Blow::ALL.iter().zip(crossed.blows);
-            all.filter(|(blow, _)| blows.contains(blow))
+    /// Returns the windows into which no crash of the given kinds was injected.
+    pub fn dark(&self, kinds: &[Blow]) -> impl Iterator<Item = (&Window, &Crossed)> {
+        let kinds = kinds.to_vec();
+        let is_covered = move |coverage: &Crossed| {
+            let all = Blow::ALL.iter().zip(coverage.blows);
+            all.filter(|(kind, _)| kinds.contains(kind))
                 .any(|(_, times)| times > 0)
         };
         self.windows
             .iter()
-            .filter(move |(_, crossed)| !lit(crossed))
+            .filter(move |(_, coverage)| !is_covered(coverage))
     }
 
     pub(super) fn found(&mut self, found: Found) {
@@ -103,11 +104,12 @@ impl Survey {
         }
     }
 
-    pub(super) fn fell(&mut self, window: Window, blows: &Blows) {
-        let crossed = self.windows.entry(window).or_default();
-        crossed.seen += 1;
-        crossed.after.clear();
-        for (sum, more) in crossed.blows.iter_mut().zip(blows) {
+    /// Records one occurrence of `window`, with the crashes injected into it.
+    pub(super) fn fell(&mut self, window: Window, crashes: &Blows) {
+        let coverage = self.windows.entry(window).or_default();
+        coverage.seen += 1;
+        coverage.after.clear();
+        for (sum, more) in coverage.blows.iter_mut().zip(crashes) {
             *sum += more;
         }
     }

@@ -1,4 +1,4 @@
-//! Crash points find what is planted, in the fork and in a straight line, and nothing in honest code.
+//! Tests that the crash-point search finds injected bugs reproducibly, and passes correct code.
 
 use synod_adapter::process::ProbeLevel;
 use synod_adapter::time::{Instant, Span};
@@ -12,14 +12,14 @@ use super::*;
 use crate::run::run;
 use crate::world::testing;
 
-/// A few writes, small segments, and a leader who is cut off for a while.
+/// Returns a plan with a few writes, small log segments and one isolation of the leader.
 fn plan() -> Plan {
     let ms = Span::from_millis;
     let mut plan = testing::with(&[(130, 150, testing::cut(Cut::IsolateLeader))]);
     let knobs = &mut plan.cluster.knobs;
     (knobs.election_timeout, knobs.heartbeat) = ((ms(60), ms(120)), ms(20));
     knobs.segment = 4096;
-    // A vote can come before it is on the media of whoever gave it.
+    // An fsync is slower than the network, so an accept can arrive before it is durable.
     plan.disk.sync = Distribution::Constant(ms(4));
     plan.workload.operations = 12;
     plan.workload.attempt_timeout = ms(100);
@@ -27,7 +27,7 @@ fn plan() -> Plan {
     plan
 }
 
-/// Judged by the audits, which are not aimed: the run alone shows nothing.
+/// Returns a run checked only by sparsely sampled audits, which passes unless a crash is injected.
 fn by_audits(bug: Option<&str>) -> RunSpec {
     RunSpec {
         bug: bug.map(str::to_owned),
@@ -39,80 +39,84 @@ fn by_audits(bug: Option<&str>) -> RunSpec {
 
 fn survey(spec: &RunSpec, forks: u64) -> Survey {
     let bounds = Bounds { forks, failures: 1 };
-    crash_points(spec, bounds, &mut |_| ()).expect("there is such a subject")
+    crash_points(spec, bounds, &mut |_| ()).expect("the engine is in the catalog")
 }
 
-/// What clients see of the bug once a replica is struck: the check that says so.
+/// Asserts that `bug` passes without a crash, and that the search makes it fail `check`.
 #[track_caller]
 fn finds(bug: &str, check: &str) {
     let spec = by_audits(Some(bug));
-    assert_eq!(run(&spec).record.verdict, Verdict::Pass, "{bug} by itself");
+    assert_eq!(
+        run(&spec).record.verdict,
+        Verdict::Pass,
+        "{bug} without a crash"
+    );
     let survey = survey(&spec, 20_000);
     assert_eq!(survey.nondeterministic, []);
     let [found] = survey.found.as_slice() else {
-        panic!("{bug}: not in {} forks", survey.forks);
+        panic!("{bug} was not found in {} forks", survey.forks);
     };
     assert_eq!(found.record.check.as_deref(), Some(check), "{bug}");
-    let mut straight = spec;
-    straight.plan.strikes.clone_from(&found.strikes);
-    assert_eq!(run(&straight).record, found.record, "{bug}");
-    // Honest code bears that strike.
-    straight.bug = None;
-    assert_eq!(run(&straight).record.verdict, Verdict::Pass, "{bug}");
+    let mut replay = spec;
+    replay.plan.strikes.clone_from(&found.strikes);
+    assert_eq!(run(&replay).record, found.record, "{bug}");
+    // The correct engine survives the same crash.
+    replay.bug = None;
+    assert_eq!(run(&replay).record.verdict, Verdict::Pass, "{bug}");
 }
 
 #[test]
-fn a_vote_that_is_told_before_its_sync_is_lost() {
+fn finds_an_accept_sent_before_its_fsync() {
     finds("accepted-before-fsync", LAST_QUORUM_AUDIT);
 }
 
 #[test]
-fn a_promise_that_is_told_before_its_sync_keeps_nobody_out() {
+fn finds_a_promise_sent_before_its_fsync() {
     finds("promise-before-fsync", FENCING_AUDIT);
 }
 
 #[test]
-fn a_sync_that_failed_is_not_to_be_trusted() {
+fn finds_a_trusted_retry_of_a_failed_fsync() {
     finds("fsync-retry-trusted", LAST_QUORUM_AUDIT);
 }
 
 #[test]
-fn honest_code_bears_every_strike() {
+fn correct_engine_survives_every_crash() {
     let survey = survey(&RunSpec::new(plan()), 1_500);
     assert!(survey.found.is_empty(), "{:?}", survey.found);
     assert_eq!((survey.forks, survey.undecided), (1_500, 0));
     assert_eq!(survey.nondeterministic, []);
     assert!(
         survey.left_out > 0,
-        "the budget was used up, and it says so"
+        "the report must show that the fork budget ran out"
     );
-    for (blow, times) in Blow::ALL.iter().zip(survey.blows) {
-        assert!(times > 20, "{blow:?} fell {times} times");
+    for (kind, times) in Blow::ALL.iter().zip(survey.blows) {
+        assert!(times > 20, "{kind:?} was injected only {times} times");
     }
-    let lit = |crossed: &&Crossed| crossed.blows.iter().any(|times| *times > 0);
-    assert!(survey.windows.values().filter(lit).count() > 20);
+    let is_covered = |window: &&Crossed| window.blows.iter().any(|times| *times > 0);
+    assert!(survey.windows.values().filter(is_covered).count() > 20);
     let all = survey.windows.values();
-    let dark = all.filter(|crossed| !crossed.after.is_empty()).count();
+    let after_crash = all.filter(|window| !window.after.is_empty()).count();
     assert!(
-        dark > 5,
-        "what only a strike leads to is in the ledger: {dark}"
+        after_crash > 5,
+        "only {after_crash} windows that follow a crash are reported"
     );
 }
 
 #[test]
-fn a_budget_that_ends_with_a_walk_leaves_the_next_one_out_and_says_so() {
+fn budget_that_ends_with_a_pass_reports_the_next_pass_as_skipped() {
     let mut plan = testing::plan(1);
     plan.cluster.knobs.segment = 4096;
     plan.workload.operations = 2;
     let spec = RunSpec::new(plan);
-    let of_the_first = 1 + survey(&spec, 1).left_out;
-    let survey = survey(&spec, of_the_first);
-    assert_eq!(survey.forks, of_the_first);
+    let first_pass = 1 + survey(&spec, 1).left_out;
+    let survey = survey(&spec, first_pass);
+    assert_eq!(survey.forks, first_pass);
     assert!(survey.left_out > 0);
 }
 
 #[test]
-fn a_fork_is_a_straight_line_whatever_it_ends_as() {
+fn every_fork_matches_its_replay_from_the_start() {
     let spec = by_audits(Some("accepted-before-fsync"));
     let mut walk = Walk {
         subject: &Synod,
@@ -123,13 +127,13 @@ fn a_fork_is_a_straight_line_whatever_it_ends_as() {
         },
         survey: Survey::default(),
         wanted: None,
-        told: &mut |_| (),
+        on_progress: &mut |_| (),
     };
     let mut run = walk.begin();
-    let mut ends = BTreeSet::new();
+    let mut digests = BTreeSet::new();
     for _ in 0..600 {
         let copy = walk.copy(&run);
-        run.step().expect("a run that passes");
+        run.step().expect("the base run passes");
         let stepped = run.world.watch().and_then(|watch| watch.stepped.take());
         let Some(stepped) = stepped.filter(|_| copy.world.events().is_multiple_of(11)) else {
             continue;
@@ -150,23 +154,23 @@ fn a_fork_is_a_straight_line_whatever_it_ends_as() {
             assert_eq!(
                 fork.plan.strikes,
                 std::slice::from_ref(&strike),
-                "whoever makes it again"
+                "the fork's plan must contain its crash"
             );
-            let mut straight = spec.clone();
-            straight.plan.strikes = vec![strike.clone()];
-            let (fork, straight) = (
+            let mut replay = spec.clone();
+            replay.plan.strikes = vec![strike.clone()];
+            let (fork, replay) = (
                 fork.outcome(&spec).record,
-                super::super::run(&straight).record,
+                super::super::run(&replay).record,
             );
-            assert_eq!(fork, straight, "{strike}");
-            ends.insert(straight.digest);
+            assert_eq!(fork, replay, "{strike}");
+            digests.insert(replay.digest);
         }
     }
-    assert!(ends.len() > 20, "{} of them", ends.len());
+    assert!(digests.len() > 20, "only {} distinct runs", digests.len());
 }
 
 #[test]
-fn a_strike_that_never_comes_is_told() {
+fn unreached_crash_point_is_reported() {
     let mut spec = RunSpec::new(plan());
     spec.plan.strikes = vec![Strike {
         event: 1_000_000,
@@ -177,9 +181,9 @@ fn a_strike_that_never_comes_is_told() {
     }];
     let record = run(&spec).record;
     assert_eq!(record.check.as_deref(), Some("unmatched"));
-    let message = record.message.expect("it says which");
+    let message = record.message.expect("a failure has a message");
     assert!(
-        message.contains("the strike at event 1000000, r1"),
+        message.contains("the crash point at event 1000000, r1"),
         "{message}"
     );
 }

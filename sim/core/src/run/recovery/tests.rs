@@ -1,4 +1,4 @@
-//! How soon a healed cluster answers, and bad luck.
+//! Tests of the recovery phase and the `recovery-time` check.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -16,8 +16,8 @@ use crate::run::course::{Phase, Run};
 use crate::run::{RunSpec, run_judged};
 use crate::world::testing;
 
-/// The register of `abd`, which from three seconds on, where tests heal, is deaf to clients for a
-/// while: always, or when the first of them came at a time that every other one avoids.
+/// The ABD register, modified to ignore clients for 1.2 s after the heal. Unless `always` is set,
+/// a replica does so only if its first request after the heal arrives in an even microsecond.
 #[derive(Clone, Copy, Debug)]
 struct Deaf {
     always: bool,
@@ -115,15 +115,15 @@ fn record(subject: &'static Deaf, seed: u64, within: Span) -> RunRecord {
 }
 
 #[test]
-fn a_cluster_that_recovers_late_fails_and_one_within_its_bound_does_not() {
+fn recovery_fails_only_beyond_its_bound() {
     let second = Span::from_secs(1);
     let late = record(&ALWAYS, 1, second);
     assert_eq!(
         (late.verdict.name(), late.check.as_deref()),
         ("liveness", Some("recovery-time"))
     );
-    let message = late.message.expect("it says why");
-    assert!(message.ends_with("within` is 1s)"), "{message}");
+    let message = late.message.expect("a failure has a message");
+    assert!(message.ends_with("within` is 1s"), "{message}");
     assert_eq!(message.matches(", ").count(), 4, "{message}");
 
     let patient = record(&ALWAYS, 1, Span::from_secs(2));
@@ -134,7 +134,7 @@ fn a_cluster_that_recovers_late_fails_and_one_within_its_bound_does_not() {
 }
 
 #[test]
-fn bad_luck_is_no_failure() {
+fn occasionally_slow_recovery_passes() {
     let second = Span::from_secs(1);
     let mut unlucky = 0;
     for seed in 0..24 {
@@ -150,40 +150,40 @@ fn bad_luck_is_no_failure() {
     assert!((1..24).contains(&unlucky), "{unlucky}");
 }
 
-/// Takes a run to its heal, and makes it again up to there.
+/// Asserts that a re-run has the same digest as `run` up to the heal.
 #[track_caller]
-fn is_made_again(mut run: Run<()>) {
+fn assert_rerun_matches(mut run: Run<()>) {
     let mut healed = run.digest();
     while run.phase == Phase::Chaos {
         healed = run.digest();
-        run.step().expect("nobody judges it");
+        run.step().expect("the run has no checker");
     }
     let mut again = run.branching_at_the_heal(1);
     while again.world.events() < run.healed_after {
-        again.step().expect("nobody judges it");
+        again.step().expect("the run has no checker");
     }
     assert_eq!(again.digest(), healed);
 }
 
 #[test]
-fn a_slow_recovery_is_looked_for_in_the_same_run() {
+fn confirmation_rerun_is_identical_up_to_the_heal() {
     let begun = |strategy| {
         let mut plan = testing::storm(1);
         plan.strategy = strategy;
         Run::begin(&RunSpec::new(plan), &Synod, ())
     };
-    is_made_again(begun(Strategy::Random));
-    is_made_again(begun(Strategy::Priorities));
+    assert_rerun_matches(begun(Strategy::Random));
+    assert_rerun_matches(begun(Strategy::Priorities));
     let mut run = begun(Strategy::Branching);
     while run.world.events() < 1500 {
-        run.step().expect("nobody judges it");
+        run.step().expect("the run has no checker");
     }
     run.branch(7);
-    is_made_again(run);
+    assert_rerun_matches(run);
 }
 
 #[test]
-fn whoever_hears_after_the_heal_that_its_disk_failed_comes_back() {
+fn replica_restarts_if_a_disk_error_reaches_it_after_the_heal() {
     let who = Who::Nodes(vec![Node(0)]);
     let by = Span::from_millis(200);
     let slow = Fault::SlowCpu {
@@ -203,18 +203,18 @@ fn whoever_hears_after_the_heal_that_its_disk_failed_comes_back() {
         };
         let mut run = Run::begin(&spec, &Abd, ());
         while run.phase == Phase::Chaos {
-            run.step().expect("nothing is wrong yet");
+            run.step().expect("the fault phase passes");
         }
         let before = run.world.halts();
         run.whole();
         assert_eq!(run.failure, None, "{seed}");
         late += run.world.halts() - before;
     }
-    assert!(late > 0, "nobody halted after the heal");
+    assert!(late > 0, "no replica halted after the heal");
 }
 
 #[test]
-fn what_fits_nowhere_is_refused_once_and_for_all() {
+fn oversized_value_is_refused_without_retries() {
     let mut plan = testing::plan(3);
     plan.cluster.knobs.segment = 4096;
     plan.workload.value_size = 3000;

@@ -1,14 +1,14 @@
 //! Tests of the last-quorum audit.
 
-use super::broken_engine::{Broken, What};
+use super::broken_engine::{Broken, Defect};
 use super::*;
 
-/// Every acknowledged append must be in every later read.
+/// Checks that every read contains all appends acknowledged before it began.
 #[derive(Clone, Default)]
 struct LostAppends {
-    /// Tags that were acknowledged, by key.
+    /// The acknowledged appended values of each key.
     acknowledged: BTreeMap<Text, Vec<Text>>,
-    /// By process, what it asks, and how many tags of the key were acknowledged when it began.
+    /// For each process, its open call and the number of appends to the key acknowledged before it.
     open: BTreeMap<u32, (Call, usize)>,
     lost: Option<String>,
 }
@@ -23,7 +23,10 @@ impl Observer for LostAppends {
             Event::Returned {
                 process, outcome, ..
             } => {
-                let (call, known) = self.open.remove(process).expect("what returns was invoked");
+                let (call, known) = self
+                    .open
+                    .remove(process)
+                    .expect("every return has an invocation");
                 match (&call.action, outcome) {
                     (Action::Append(tag), Outcome::Ok { .. }) => self
                         .acknowledged
@@ -95,8 +98,8 @@ fn appending(replicas: u8) -> Plan {
 }
 
 #[test]
-fn an_audit_finds_what_only_one_replica_remembers() {
-    // An audit must fall into the little time in which an append is on one disk only.
+fn audit_finds_a_write_held_by_only_one_replica() {
+    // The audit must start in the short interval in which an append is on only one disk.
     let of = |seed| {
         let plan = Plan {
             seed,
@@ -114,30 +117,30 @@ fn an_audit_finds_what_only_one_replica_remembers() {
         "{:?}",
         record.message
     );
-    let message = record.message.expect("a failure says what it is");
+    let message = record.message.expect("a failure has a message");
     assert!(
-        message.contains("alone answered wrongly (lost-appends): p"),
+        message.contains("on its own returned a wrong result (lost-appends): p"),
         "{message}"
     );
-    // With one replica there is nobody to disagree.
+    // A single replica is its own quorum.
     let record = run_judged(&spec(appending(1)), &PrimaryCopy, LostAppends::default()).record;
     assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
     assert!(record.audits > 0);
 }
 
-/// Cannot say anything of audits, and fails the run in the end or does not.
+/// A checker that is inconclusive in every audit, and returns `final_result` for the run itself.
 #[derive(Clone)]
-struct Undecided {
-    in_the_end: Closing,
+struct InconclusiveAudits {
+    final_result: Closing,
 }
 
-impl Observer for Undecided {
+impl Observer for InconclusiveAudits {
     fn on(&mut self, _: Stamp, _: &Event<'_>) -> ControlFlow<()> {
         ControlFlow::Continue(())
     }
 }
 
-impl Judge for Undecided {
+impl Judge for InconclusiveAudits {
     type Auditor = Self;
 
     fn violation(&self) -> Option<Violation> {
@@ -146,7 +149,7 @@ impl Judge for Undecided {
 
     fn auditor(&self, _: &[Sent]) -> Self {
         Self {
-            in_the_end: Closing::Unknown {
+            final_result: Closing::Unknown {
                 check: "search",
                 message: "gave up".to_owned(),
             },
@@ -154,26 +157,36 @@ impl Judge for Undecided {
     }
 
     fn close(&mut self, _: &[Node]) -> Closing {
-        self.in_the_end.clone()
+        self.final_result.clone()
     }
 }
 
 #[test]
-fn an_audit_that_nobody_can_decide_leaves_the_run_inconclusive_unless_it_fails() {
-    let ends =
-        |in_the_end| run_judged(&spec(testing::plan(3)), &Synod, Undecided { in_the_end }).record;
-    let doubtful = ends(Closing::Passed);
+fn inconclusive_audit_makes_the_run_inconclusive_unless_it_fails() {
+    let ends = |final_result| {
+        run_judged(
+            &spec(testing::plan(3)),
+            &Synod,
+            InconclusiveAudits { final_result },
+        )
+        .record
+    };
+    let inconclusive = ends(Closing::Passed);
     assert_eq!(
-        (doubtful.verdict.name(), doubtful.check.as_deref()),
+        (inconclusive.verdict.name(), inconclusive.check.as_deref()),
         ("inconclusive", Some("last-quorum-audit"))
     );
     assert_eq!(
-        doubtful.message.as_deref(),
-        Some("whether r1, r2 alone answered rightly is not known (search): gave up")
+        inconclusive.message.as_deref(),
+        Some(
+            "the results of the quorum r1, r2 after a power loss could not be verified \
+             (search): gave up"
+        )
     );
     assert!(
-        doubtful.audits >= 3 && doubtful.digest == run(&spec(testing::plan(3))).record.digest,
-        "the run goes on"
+        inconclusive.audits >= 3
+            && inconclusive.digest == run(&spec(testing::plan(3))).record.digest,
+        "the run must continue after an inconclusive audit"
     );
     let failed = ends(Closing::Failed(Violation {
         check: "late",
@@ -186,9 +199,9 @@ fn an_audit_that_nobody_can_decide_leaves_the_run_inconclusive_unless_it_fails()
 }
 
 #[test]
-fn a_judge_that_has_seen_enough_ends_the_run() {
+fn violation_outside_an_audit_ends_the_run() {
     let mut plan = appending(3);
-    // No audits get in first: the run is over before one is drawn, or it is not.
+    // In some seeds, the checker finds the violation before any audit is sampled.
     plan.nemesis = testing::with(&[(300, 2000, testing::cut(Cut::IsolateLeader))]).nemesis;
     let checks: BTreeSet<String> = (0..20)
         .filter_map(|seed| {
@@ -211,7 +224,7 @@ fn a_judge_that_has_seen_enough_ends_the_run() {
 fn an_audit_has_a_budget_of_events() {
     static SPINS: Broken = Broken {
         after: Span(1),
-        what: What::Spin,
+        defect: Defect::Spin,
     };
     let found = verdict(testing::plan(3), &SPINS);
     assert_eq!(
@@ -219,7 +232,8 @@ fn an_audit_has_a_budget_of_events() {
         (
             "inconclusive",
             "last-quorum-audit",
-            "r1, r2 alone came to no end within a run's events"
+            "the audit of the quorum r1, r2 used up the run's event budget before it had read \
+             every key"
         )
     );
 }

@@ -3,22 +3,35 @@
 use super::*;
 
 #[test]
-fn a_network_that_ignores_its_weather_makes_a_sweep_vacuous() {
+fn network_that_skips_its_background_faults_makes_a_sweep_vacuous() {
     use synod_reports::line::ResultLine;
     use synod_reports::summary::{Cost, FLOOR_RUNS};
     use synod_reports::tally::Tally;
+    use synod_scenario::choices::CERTAIN;
 
-    let vacuous = |ignores: bool| {
+    let vacuous = |skips_faults: bool| {
         let spec = spec(testing::storm(3));
         let mut run = Run::begin(&spec, &Synod, ());
-        if ignores {
+        if skips_faults {
             run.world.ignore_weather();
         }
         run.whole();
         let outcome = run.outcome(&spec);
         assert_eq!(outcome.record.verdict.name(), "pass");
         let mut line = ResultLine::new(outcome.record);
-        line.planned = synod_sweep::source::planned(&spec.plan, None, outcome.in_weather);
+        let network = &spec.plan.network;
+        for (fault, ppm) in [
+            ("network.corrupt", network.corrupt),
+            ("network.duplicate", network.duplicate),
+            ("network.loss", network.loss),
+        ] {
+            // A sweep expects a background fault if its rate predicts at least one occurrence.
+            assert!(
+                u64::from(ppm) * outcome.in_weather >= CERTAIN.into(),
+                "{fault}"
+            );
+            line.planned.push(fault.to_owned());
+        }
         let mut tally = Tally::new();
         for seed in 0..FLOOR_RUNS {
             line.record.seed = seed;
@@ -31,7 +44,6 @@ fn a_network_that_ignores_its_weather_makes_a_sweep_vacuous() {
             .into_iter()
             .filter(|one| one.what == "fault")
             .map(|one| one.name)
-            .filter(|name| name.starts_with("network."))
             .collect::<Vec<_>>()
     };
     assert!(vacuous(false).is_empty());

@@ -1,4 +1,5 @@
-//! Past the redundancy budget: silence is no failure, and a wrong answer is one.
+//! Tests that beyond the corruption budget an engine may stop answering, but must not answer
+//! wrongly.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +16,7 @@ use synod_scenario::plan::Mix;
 use crate::run::*;
 use crate::world::testing;
 
-/// The register of `abd`, but a replica that finds its copy damaged takes a new one, and says
-/// nothing.
+/// The ABD register, modified so that a replica silently replaces a corrupt file with an empty state.
 #[derive(Clone, Copy, Debug)]
 struct Forgetful;
 
@@ -76,8 +76,8 @@ impl Subject for Forgetful {
     }
 }
 
-/// Every copy is damaged while the power is off, if it is to be. The verdicts of 20 seeds, and
-/// their checks, each named once.
+/// Corrupts up to `sectors` sectors on every replica during a power loss. Returns the distinct
+/// pairs of verdict and check over 20 seeds.
 fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, String)> {
     let rot = Fault::BitRot {
         who: Who::All,
@@ -107,8 +107,8 @@ fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, Str
             checks: Checks::Client,
             ..RunSpec::new(plan)
         };
-        let court = Court::new(3, subject.reader(), spec.checks, spec.jury.clone());
-        let record = run_judged(&spec, subject, court).record;
+        let checker = Court::new(3, subject.reader(), spec.checks, spec.jury.clone());
+        let record = run_judged(&spec, subject, checker).record;
         let check = record.check.unwrap_or_default();
         (record.verdict.name().to_owned(), check)
     };
@@ -116,12 +116,12 @@ fn verdicts(subject: &'static dyn Subject, sectors: u8) -> BTreeSet<(String, Str
 }
 
 #[test]
-fn an_engine_that_stops_is_right_and_one_that_lies_is_not() {
+fn halting_passes_and_answering_wrongly_fails() {
     let pass = ("pass".to_owned(), String::new());
-    let lie = ("safety".to_owned(), "linearizability".to_owned());
+    let wrong_answer = ("safety".to_owned(), "linearizability".to_owned());
     for undamaged in [&Abd as &'static dyn Subject, &Forgetful] {
         assert_eq!(verdicts(undamaged, 0), BTreeSet::from([pass.clone()]));
     }
     assert_eq!(verdicts(&Abd, 200), BTreeSet::from([pass]));
-    assert!(verdicts(&Forgetful, 200).contains(&lie));
+    assert!(verdicts(&Forgetful, 200).contains(&wrong_answer));
 }

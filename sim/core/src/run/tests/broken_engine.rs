@@ -2,40 +2,41 @@
 
 use super::*;
 
-/// Primary-copy, but something happens in the first step of a replica after this long.
+/// The primary-copy engine, with a defect that starts at the time `after`.
 pub(super) struct Broken {
     pub after: Span,
-    pub what: What,
+    pub defect: Defect,
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum What {
+pub(super) enum Defect {
+    /// Panics with this message.
     Panic(&'static str),
-    /// It panics, and does so again when it is asked anything then; in any boot, or in one that begins late.
-    Tear {
-        in_late_boot: bool,
-    },
-    Torn,
-    Distrust,
-    Quit,
-    /// Sends to a replica that there is not.
-    Stray,
-    /// Replies to a client that there is not.
+    /// Panics in a step, and again when its bug counters are read. If `in_late_boot` is set, only
+    /// a process that boots after the start time does so.
+    PanicTwice { in_late_boot: bool },
+    /// The state after the first panic.
+    Poisoned,
+    /// Halts and reports corruption.
+    HaltOnCorruption,
+    /// Halts without reporting corruption.
+    Halt,
+    /// Sends to a replica that does not exist.
+    StraySend,
+    /// Replies to a client that does not exist.
     StrayReply,
-    /// Wakes up without end, in a boot that begins then or later: those of audits begin late.
+    /// Keeps its deadline in the past, if it boots after the start time, as it does in an audit.
     Spin,
-    /// It panics when the run is over and it is dropped.
+    /// Panics when it is dropped.
     Drop,
-    /// Its copies panic, and it does not.
-    Fork {
-        is_copy: bool,
-    },
+    /// Panics only in a copy.
+    Fork { is_copy: bool },
 }
 
 struct BrokenProcess {
     inner: Box<dyn Process>,
     after: Span,
-    what: What,
+    defect: Defect,
     begins_late: bool,
 }
 
@@ -47,48 +48,48 @@ impl Process for BrokenProcess {
         if !is_late {
             return;
         }
-        match self.what {
-            What::Panic(message) => panic!("{message}"),
-            What::Tear { in_late_boot } if in_late_boot && !self.begins_late => {}
-            What::Tear { .. } | What::Torn => {
-                self.what = What::Torn;
+        match self.defect {
+            Defect::Panic(message) => panic!("{message}"),
+            Defect::PanicTwice { in_late_boot } if in_late_boot && !self.begins_late => {}
+            Defect::PanicTwice { .. } | Defect::Poisoned => {
+                self.defect = Defect::Poisoned;
                 panic!("in the middle of a step");
             }
-            What::Fork { is_copy } => assert!(!is_copy, "a copy is another thing"),
-            What::Distrust => out.push(Output::Halt {
+            Defect::Fork { is_copy } => assert!(!is_copy, "the copy differs from the original"),
+            Defect::HaltOnCorruption => out.push(Output::Halt {
                 reason: "a bad sector".to_owned(),
                 damaged: true,
             }),
-            What::Quit => out.push(Output::Halt {
+            Defect::Halt => out.push(Output::Halt {
                 reason: "enough".to_owned(),
                 damaged: false,
             }),
-            What::Stray => out.push(Output::Send {
+            Defect::StraySend => out.push(Output::Send {
                 to: Node(7),
-                bytes: b"anybody there?"[..].into(),
+                bytes: b"hello"[..].into(),
             }),
-            What::StrayReply => out.push(Output::Reply {
+            Defect::StrayReply => out.push(Output::Reply {
                 to: Client(199),
-                bytes: b"anybody there?"[..].into(),
+                bytes: b"hello"[..].into(),
             }),
-            What::Spin | What::Drop => {}
+            Defect::Spin | Defect::Drop => {}
         }
     }
 
     fn deadline(&self) -> Option<u64> {
-        match self.what {
-            What::Spin if self.begins_late => Some(0),
+        match self.defect {
+            Defect::Spin if self.begins_late => Some(0),
             _ => self.inner.deadline(),
         }
     }
 
     fn fork(&self) -> Option<Box<dyn Process>> {
-        let What::Fork { .. } = self.what else {
+        let Defect::Fork { .. } = self.defect else {
             return None;
         };
         Some(Box::new(Self {
             inner: self.inner.fork()?,
-            what: What::Fork { is_copy: true },
+            defect: Defect::Fork { is_copy: true },
             ..*self
         }))
     }
@@ -96,14 +97,17 @@ impl Process for BrokenProcess {
     fn facts(&mut self, _: &mut Vec<Fact>) {}
 
     fn bug(&self) -> (u64, u64) {
-        assert!(!matches!(self.what, What::Torn), "half of it is gone");
+        assert!(
+            !matches!(self.defect, Defect::Poisoned),
+            "the state is inconsistent"
+        );
         (0, 0)
     }
 }
 
 impl Drop for BrokenProcess {
     fn drop(&mut self) {
-        assert!(!matches!(self.what, What::Drop), "left in a mess");
+        assert!(!matches!(self.defect, Defect::Drop), "panic on drop");
     }
 }
 
@@ -120,7 +124,7 @@ impl Subject for Broken {
         Box::new(BrokenProcess {
             inner: PrimaryCopy.make(setup, node),
             after: self.after,
-            what: self.what,
+            defect: self.defect,
             begins_late: false,
         })
     }

@@ -1,4 +1,5 @@
-//! Who has to catch up while a replica at the end of a chain leads.
+//! Tests which replicas must catch up when the leader is outside the core and reaches only one core
+//! replica.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -11,7 +12,8 @@ use synod_scenario::plan::draw::draw;
 use crate::glossary::names;
 use crate::run::*;
 
-/// r3 leads, and after the heal r1 alone hears it. One of the core has missed a part of the log by then.
+/// Returns a scenario in which r3 leads, and reaches only r1 after the heal. By then, `laggard` has
+/// missed part of the log.
 fn chain(laggard: &str) -> String {
     format!(
         r#"
@@ -38,8 +40,8 @@ others = "chained"
     )
 }
 
-/// The engine, except that it never takes what it has asked for to catch up.
-struct Incurious {
+/// The Paxos engine, modified to ignore catch-up replies.
+struct IgnoresCatchUp {
     from_peers: bool,
 }
 
@@ -67,7 +69,7 @@ impl Process for Replica {
     }
 }
 
-impl Subject for Incurious {
+impl Subject for IgnoresCatchUp {
     fn name(&self) -> &'static str {
         "incurious"
     }
@@ -105,9 +107,9 @@ impl Subject for Incurious {
     }
 }
 
-/// Who is blamed for being behind.
-fn blamed(subject: &'static Incurious, laggard: &str) -> Vec<&'static str> {
-    let scenario = parse("chain", &chain(laggard), &[], &names()).expect("it is valid");
+/// Returns the replicas that the failure message reports as behind.
+fn blamed(subject: &'static IgnoresCatchUp, laggard: &str) -> Vec<&'static str> {
+    let scenario = parse("chain", &chain(laggard), &[], &names()).expect("the scenario is valid");
     let spec = RunSpec::new(draw(&scenario, 0));
     let record = run_judged(&spec, subject, ()).record;
     let message = record.message.unwrap_or_default();
@@ -118,8 +120,8 @@ fn blamed(subject: &'static Incurious, laggard: &str) -> Vec<&'static str> {
 }
 
 #[test]
-fn who_has_no_link_to_the_leader_catches_up_only_if_the_subject_says_so() {
-    assert_eq!(blamed(&Incurious { from_peers: true }, "r2"), ["r2"]);
-    assert_eq!(blamed(&Incurious { from_peers: false }, "r2"), [""; 0]);
-    assert_eq!(blamed(&Incurious { from_peers: false }, "r1"), ["r1"]);
+fn replica_without_a_link_to_the_leader_must_catch_up_only_if_declared() {
+    assert_eq!(blamed(&IgnoresCatchUp { from_peers: true }, "r2"), ["r2"]);
+    assert_eq!(blamed(&IgnoresCatchUp { from_peers: false }, "r2"), [""; 0]);
+    assert_eq!(blamed(&IgnoresCatchUp { from_peers: false }, "r1"), ["r1"]);
 }

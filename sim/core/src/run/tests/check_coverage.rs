@@ -1,4 +1,4 @@
-//! Each check says how often it looked, and a check that could have and never did is seen.
+//! Tests that each check counts its comparisons, and that a vacuous check is reported.
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
@@ -18,26 +18,30 @@ use synod_scenario::fault::{Fault, Who};
 use crate::run::*;
 use crate::world::testing;
 
-/// The engine, behind a port that tells no fact, only that far more was chosen, only that its log is damaged,
-/// or all, but mumbles, or does not show its media.
+/// The Paxos engine behind a defective or limited adapter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Port {
-    Mute,
-    Boastful,
-    Alarmist,
-    Mumbling,
-    Closed,
+enum Adapter {
+    /// Emits no instrumentation events.
+    NoFacts,
+    /// Emits only the claim that a very high slot is chosen.
+    FalseCommit,
+    /// Emits only the claim that its log is corrupt.
+    FalseCorruption,
+    /// Encodes compare-and-set requests as garbage.
+    GarbledCas,
+    /// Cannot decode the engine's files.
+    OpaqueFiles,
 }
 
-static MUTE: Port = Port::Mute;
-static BOASTFUL: Port = Port::Boastful;
-static ALARMIST: Port = Port::Alarmist;
-static MUMBLING: Port = Port::Mumbling;
-static CLOSED: Port = Port::Closed;
+static NO_FACTS: Adapter = Adapter::NoFacts;
+static FALSE_COMMIT: Adapter = Adapter::FalseCommit;
+static FALSE_CORRUPTION: Adapter = Adapter::FalseCorruption;
+static GARBLED_CAS: Adapter = Adapter::GarbledCas;
+static OPAQUE_FILES: Adapter = Adapter::OpaqueFiles;
 
-struct PortProcess(Box<dyn Process>, Port);
+struct AdapterProcess(Box<dyn Process>, Adapter);
 
-impl Process for PortProcess {
+impl Process for AdapterProcess {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
         self.0.step(now, input, out);
     }
@@ -52,22 +56,25 @@ impl Process for PortProcess {
 
     fn facts(&mut self, into: &mut Vec<Fact>) {
         self.0.facts(into);
-        if matches!(self.1, Port::Mute | Port::Boastful | Port::Alarmist) {
+        if matches!(
+            self.1,
+            Adapter::NoFacts | Adapter::FalseCommit | Adapter::FalseCorruption
+        ) {
             into.clear();
         }
-        if self.1 == Port::Boastful {
+        if self.1 == Adapter::FalseCommit {
             into.push(Fact::Chosen {
                 slot: 1 << 40,
                 value: 0,
             });
         }
-        if self.1 == Port::Alarmist {
+        if self.1 == Adapter::FalseCorruption {
             into.extend(FileName::new("log").map(Fact::FoundDamage));
         }
     }
 }
 
-impl Subject for Port {
+impl Subject for Adapter {
     fn name(&self) -> &'static str {
         "port"
     }
@@ -77,19 +84,21 @@ impl Subject for Port {
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Box::new(PortProcess(Synod.make(setup, node), *self))
+        Box::new(AdapterProcess(Synod.make(setup, node), *self))
     }
 
     fn dialect(&self) -> &'static dyn Dialect {
         match self {
-            Self::Mute | Self::Boastful | Self::Alarmist | Self::Closed => Synod.dialect(),
-            Self::Mumbling => &Mumbling,
+            Self::NoFacts | Self::FalseCommit | Self::FalseCorruption | Self::OpaqueFiles => {
+                Synod.dialect()
+            }
+            Self::GarbledCas => &GarbledCas,
         }
     }
 
     fn reader(&self) -> Option<&'static dyn Reader> {
         match self {
-            Self::Closed => Some(&NoMedia),
+            Self::OpaqueFiles => Some(&NoMedia),
             _ => Synod.reader(),
         }
     }
@@ -103,12 +112,12 @@ impl Subject for Port {
     }
 }
 
-/// The engine's reader, but for the media: names, claims and replies.
+/// The engine's reader, without the decoding of files.
 struct NoMedia;
 
 impl NoMedia {
     fn whole() -> &'static dyn Reader {
-        Synod.reader().expect("it offers one")
+        Synod.reader().expect("the engine has a reader")
     }
 }
 
@@ -126,10 +135,10 @@ impl Reader for NoMedia {
     }
 }
 
-/// The engine's dialect, but for a compare-and-set, which nobody understands.
-struct Mumbling;
+/// The engine's client codec, except that a compare-and-set is encoded as garbage.
+struct GarbledCas;
 
-impl Dialect for Mumbling {
+impl Dialect for GarbledCas {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         Synod.dialect().register(nonce)
     }
@@ -153,7 +162,7 @@ fn record(subject: &'static dyn Subject) -> RunRecord {
 }
 
 fn record_of(subject: &'static dyn Subject, plan: Plan) -> RunRecord {
-    let court = Court::new(
+    let checker = Court::new(
         plan.cluster.replicas,
         subject.reader(),
         Checks::All,
@@ -163,12 +172,12 @@ fn record_of(subject: &'static dyn Subject, plan: Plan) -> RunRecord {
         subject: subject.name().to_owned(),
         ..RunSpec::new(plan)
     };
-    let record = run_judged(&spec, subject, court).record;
+    let record = run_judged(&spec, subject, checker).record;
     assert_eq!(record.verdict, Verdict::Pass, "{record:?}");
     record
 }
 
-/// What is vacuous about many runs like this one.
+/// Returns the items that a sweep of many such runs reports as vacuous.
 fn vacuous(record: RunRecord) -> Vec<String> {
     let mut tally = Tally::new();
     let mut line = ResultLine::new(record);
@@ -183,14 +192,14 @@ fn vacuous(record: RunRecord) -> Vec<String> {
 }
 
 #[test]
-fn every_check_looks_at_a_stormy_run_of_the_engine() {
+fn every_check_makes_comparisons_in_a_run_with_faults() {
     let record = record(&Synod);
     let expected = checks()
         .filter(|name| ![CONTRACT, EXPECTATION, UNEXPLAINED_HALT, FENCING_AUDIT].contains(name));
     for name in expected {
         assert!(record.checks[name] > 0, "{name}: {:?}", record.checks);
     }
-    // Few promises are audited.
+    // Promises are sampled rarely, so the fencing audit needs several seeds.
     let mut storms = (1..40).map(|seed| record_of(&Synod, testing::storm(seed)));
     assert!(storms.any(|record| record.checks.contains_key(FENCING_AUDIT)));
     let delivered: u64 = record
@@ -218,8 +227,8 @@ fn every_check_looks_at_a_stormy_run_of_the_engine() {
 }
 
 #[test]
-fn a_port_that_tells_no_facts_leaves_checks_that_never_looked() {
-    let found = vacuous(record(&MUTE));
+fn missing_instrumentation_makes_checks_vacuous() {
+    let found = vacuous(record(&NO_FACTS));
     for blind in ["agreement", "convergence", "prefix"] {
         assert!(found.iter().any(|name| name == blind), "{found:?}");
     }
@@ -228,32 +237,32 @@ fn a_port_that_tells_no_facts_leaves_checks_that_never_looked() {
 #[test]
 fn a_kind_of_operation_that_is_never_answered_makes_a_sweep_vacuous() {
     let mut plan = testing::storm(3);
-    // None is under way any more at the heal, when it would have to be answered.
+    // All requests time out before the heal. A request in flight at the heal must be answered.
     plan.workload.operations = 60;
     plan.workload.patience = Span::from_millis(300);
-    let record = record_of(&MUMBLING, plan);
+    let record = record_of(&GARBLED_CAS, plan);
     let [put, cas] = ["put", "cas"].map(|kind| record.operations[kind]);
     assert!(put.answered > 0 && cas.sent > 0 && cas.answered == 0);
     assert_eq!(vacuous(record), ["cas"]);
 }
 
 #[test]
-fn what_is_under_way_at_the_heal_must_come_to_an_end() {
+fn requests_in_flight_at_the_heal_must_complete() {
     let mut plan = testing::plan(3);
     plan.workload.operations = 4_000;
     let spec = RunSpec::new(plan);
-    let record = run_judged(&spec, &MUMBLING, ()).record;
+    let record = run_judged(&spec, &GARBLED_CAS, ()).record;
     assert_eq!(record.check.as_deref(), Some("progress"));
-    let message = record.message.expect("it says why");
+    let message = record.message.expect("a failure has a message");
     assert!(
-        message.starts_with("2 of 2 clients had a write"),
+        message.contains("2 of 2 clients completed a write"),
         "{message}"
     );
-    assert!(message.contains("under way at the heal"), "{message}");
+    assert!(message.contains("in flight at the heal"), "{message}");
 }
 
 #[test]
-fn a_jump_of_a_clock_that_nobody_reads_is_no_fault() {
+fn clock_jump_counts_only_if_the_engine_reads_the_wall_clock() {
     let jump = Fault::ClockJump {
         who: Who::All,
         by: 7,
@@ -262,11 +271,11 @@ fn a_jump_of_a_clock_that_nobody_reads_is_no_fault() {
         let record = record_of(subject, testing::with(&[(600, 400, jump.clone())]));
         record.faults.get("clock-jump").copied()
     };
-    assert_eq!((jumps(&Synod), jumps(&MUTE)), (None, Some(3)));
+    assert_eq!((jumps(&Synod), jumps(&NO_FACTS)), (None, Some(3)));
 }
 
 #[test]
-fn who_is_asked_to_lead_does_so_where_engines_can() {
+fn campaign_command_counts_only_if_the_engine_supports_it() {
     let ask = Fault::Campaign(Who::Nodes(vec![Node(2)]));
     let asked = |subject: &'static dyn Subject| {
         let plan = testing::with(&[(600, 0, ask.clone()), (900, 0, ask.clone())]);
@@ -274,33 +283,33 @@ fn who_is_asked_to_lead_does_so_where_engines_can() {
         let of = |milestone| record.milestones.get(milestone).copied();
         (record.faults.get("campaign").copied(), of("elected"))
     };
-    // The second time it leads already.
+    // The second command has no effect, because the replica already leads.
     assert_eq!(asked(&Synod), (Some(1), Some(2)));
-    assert_eq!(asked(&MUTE).0, None);
+    assert_eq!(asked(&NO_FACTS).0, None);
 }
 
 #[test]
-fn what_clients_see_is_judged_without_facts() {
-    let verdict = |port: &'static Port, checks, probe| {
+fn black_box_checks_ignore_instrumentation() {
+    let verdict = |adapter: &'static Adapter, checks, probe| {
         let spec = RunSpec {
             checks,
             probe,
             ..RunSpec::new(testing::plan(3))
         };
-        let record = run_judged(&spec, port, ()).record;
+        let record = run_judged(&spec, adapter, ()).record;
         (record.verdict.name(), record.digest)
     };
-    for (port, by_facts) in [(&BOASTFUL, "liveness"), (&ALARMIST, "safety")] {
-        let all = verdict(port, Checks::All, ProbeLevel::Facts);
-        let told = verdict(port, Checks::Client, ProbeLevel::Facts);
-        let untold = verdict(port, Checks::Client, ProbeLevel::BugsOnly);
-        assert_eq!((all.0, told.0), (by_facts, "pass"));
-        assert_eq!(told, untold);
+    for (adapter, by_facts) in [(&FALSE_COMMIT, "liveness"), (&FALSE_CORRUPTION, "safety")] {
+        let all = verdict(adapter, Checks::All, ProbeLevel::Facts);
+        let instrumented = verdict(adapter, Checks::Client, ProbeLevel::Facts);
+        let plain = verdict(adapter, Checks::Client, ProbeLevel::BugsOnly);
+        assert_eq!((all.0, instrumented.0), (by_facts, "pass"));
+        assert_eq!(instrumented, plain);
     }
 }
 
 #[test]
-fn where_nothing_is_copied_nobody_has_to_hear_two_answers() {
+fn answers_check_applies_only_with_duplication() {
     let quiet = record_of(&Synod, testing::plan(3));
     assert!(!quiet.checks.contains_key("answers"), "{:?}", quiet.checks);
     let mut plan = testing::plan(3);
@@ -309,7 +318,7 @@ fn where_nothing_is_copied_nobody_has_to_hear_two_answers() {
 }
 
 #[test]
-fn a_lone_replica_has_nobody_to_be_compared_with() {
+fn checks_between_replicas_do_not_apply_to_a_single_replica() {
     let alone = record_of(&Synod, testing::plan(1));
     for name in ["before-durable", "convergence", "proposals"] {
         assert!(!alone.checks.contains_key(name), "{:?}", alone.checks);
@@ -318,7 +327,7 @@ fn a_lone_replica_has_nobody_to_be_compared_with() {
 }
 
 #[test]
-fn who_shows_nothing_of_its_inside_is_not_vacuous() {
+fn black_box_engine_is_not_vacuous() {
     let record = record(&Abd);
     assert!(record.checks["linearizability"] > 0 && !record.checks.contains_key("agreement"));
     assert!(record.deliveries.is_empty() && record.cells.is_empty() && record.states.is_empty());
@@ -326,12 +335,12 @@ fn who_shows_nothing_of_its_inside_is_not_vacuous() {
 }
 
 #[test]
-fn who_shows_no_media_is_not_judged_by_what_would_be_on_them() {
-    let record = record(&CLOSED);
+fn storage_checks_do_not_apply_if_the_files_cannot_be_decoded() {
+    let record = record(&OPAQUE_FILES);
     for name in ["before-durable", "durability", "promises", "proposals"] {
         assert!(!record.checks.contains_key(name), "{name}");
     }
-    // The ghost has the facts.
+    // The reference model needs only instrumentation events.
     for name in [
         "ghost",
         "agreement",
@@ -345,9 +354,9 @@ fn who_shows_no_media_is_not_judged_by_what_would_be_on_them() {
 }
 
 #[test]
-fn where_no_fact_tells_of_roles_nobody_got_anything_in_one() {
-    let told = record(&Synod);
-    assert!(!told.deliveries.is_empty() && !told.cells.is_empty() && !told.states.is_empty());
-    let mute = record(&MUTE);
+fn role_coverage_is_empty_without_instrumentation() {
+    let full = record(&Synod);
+    assert!(!full.deliveries.is_empty() && !full.cells.is_empty() && !full.states.is_empty());
+    let mute = record(&NO_FACTS);
     assert!(mute.deliveries.is_empty() && mute.cells.is_empty() && mute.states.is_empty());
 }

@@ -1,13 +1,13 @@
 //! Tests of the names of checks, and of disabling checks.
 
-use super::broken_engine::{Broken, What};
+use super::broken_engine::{Broken, Defect};
 use super::*;
 
 #[test]
-fn who_does_not_judge_ends_nothing() {
-    static DISTRUSTS: Broken = Broken {
+fn disabled_check_does_not_end_the_run() {
+    static REPORTS_CORRUPTION: Broken = Broken {
         after: Span::from_millis(1200),
-        what: What::Distrust,
+        defect: Defect::HaltOnCorruption,
     };
     let kill = (
         1000,
@@ -43,7 +43,7 @@ fn who_does_not_judge_ends_nothing() {
         by(
             names,
             testing::with(std::slice::from_ref(&kill)),
-            &DISTRUSTS,
+            &REPORTS_CORRUPTION,
         )
     };
     assert_eq!(
@@ -53,7 +53,7 @@ fn who_does_not_judge_ends_nothing() {
     assert_eq!(
         halts(&["progress"]),
         ("liveness", "progress".to_owned()),
-        "a halt that nobody explains excuses no stall"
+        "an unexplained halt must not excuse a stall"
     );
     let quiet = run(&RunSpec {
         jury: Jury::only(["prefix"]),
@@ -64,7 +64,7 @@ fn who_does_not_judge_ends_nothing() {
 }
 
 #[test]
-fn every_check_has_a_name_of_its_own() {
+fn check_names_are_unique_and_classified() {
     let names: BTreeSet<&str> = checks().collect();
     assert_eq!(names.len(), checks().count());
     assert!(

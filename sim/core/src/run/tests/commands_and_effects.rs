@@ -28,7 +28,10 @@ fn effects(body: &str, seed: u64) -> BTreeMap<String, u64> {
     let mut effects = BTreeMap::new();
     for drawn in entry_draws(&scenario, seed) {
         let name = drawn.entry.to_string();
-        let name = name.split([',', ')']).next().expect("it has a first part");
+        let name = name
+            .split([',', ')'])
+            .next()
+            .expect("`split` yields at least one part");
         *effects.entry(format!("{name})")).or_default() += counts.get(&drawn.number).unwrap_or(&0);
     }
     effects
@@ -128,7 +131,10 @@ fn a_step_is_not_credited_with_the_effects_of_another_of_its_kind() {
             "cluster.replicas = 5;[[step]];at = '500ms';kill = 'r3';[[step]];at = '1s';hold = '1s';{up};[[step]];hold = '1s';{down}"
         );
         let effects = effects(&body, 1);
-        let verb = fault.split([' ', '.']).next().expect("it has a verb");
+        let verb = fault
+            .split([' ', '.'])
+            .next()
+            .expect("`split` yields at least one part");
         assert!(
             effects[&format!("{verb} (step 2)")] > 0,
             "{fault}: {effects:?}"

@@ -1,4 +1,4 @@
-//! What a subject declares of its quorums and its patience is what it is judged by.
+//! Tests that a run respects the quorums and the timeout multiplier that an engine declares.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Dialect, Process};
@@ -10,7 +10,7 @@ use synod_scenario::fault::{Fault, Who};
 use crate::run::*;
 use crate::world::testing;
 
-/// The engine, so many times as slow to elect as the scenario says.
+/// The Paxos engine, with election timeouts multiplied by `slower` and with these declarations.
 struct Declared {
     slower: u64,
     patience: u32,
@@ -46,7 +46,7 @@ impl Subject for Declared {
     }
 }
 
-fn everybody(replicas: u8) -> Vec<Vec<Node>> {
+fn all_replicas(replicas: u8) -> Vec<Vec<Node>> {
     vec![(0..replicas).map(Node).collect()]
 }
 
@@ -55,14 +55,14 @@ fn record(subject: &'static Declared) -> RunRecord {
 }
 
 #[test]
-fn the_quorums_that_are_declared_are_left_alone() {
+fn audit_tests_the_declared_quorums() {
     static USUAL: Declared = Declared {
         slower: 1,
         patience: 1,
         quorums: synod_adapter::contract::majorities,
     };
     static ALL: Declared = Declared {
-        quorums: everybody,
+        quorums: all_replicas,
         ..USUAL
     };
     static NONE: Declared = Declared {
@@ -72,8 +72,12 @@ fn the_quorums_that_are_declared_are_left_alone() {
     let audits = [&USUAL, &ALL, &NONE].map(|subject| {
         let record = record(subject);
         assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.message);
-        let owed = record.checks.contains_key(LAST_QUORUM_AUDIT);
-        assert_eq!(owed, record.audits > 0, "where there is none, none lacks");
+        let is_listed = record.checks.contains_key(LAST_QUORUM_AUDIT);
+        assert_eq!(
+            is_listed,
+            record.audits > 0,
+            "without quorums, the audit must not be listed as vacuous"
+        );
         record.audits
     });
     assert!(audits[0] > 0);
@@ -81,11 +85,11 @@ fn the_quorums_that_are_declared_are_left_alone() {
 }
 
 #[test]
-fn a_quorum_that_is_declared_is_healed_whatever_the_core() {
+fn core_is_enlarged_to_contain_a_declared_quorum() {
     static ALL: Declared = Declared {
         slower: 1,
         patience: 1,
-        quorums: everybody,
+        quorums: all_replicas,
     };
     static THE_LAST_TWO: Declared = Declared {
         quorums: |_| vec![vec![Node(1), Node(2)]],
@@ -109,7 +113,7 @@ fn a_quorum_that_is_declared_is_healed_whatever_the_core() {
 }
 
 #[test]
-fn damage_excuses_a_stall_only_where_it_struck_a_replica_that_is_needed() {
+fn disk_loss_excuses_a_stall_only_on_a_required_replica() {
     static NEEDS_R3: Declared = Declared {
         slower: 1000,
         patience: 1,
@@ -119,7 +123,7 @@ fn damage_excuses_a_stall_only_where_it_struck_a_replica_that_is_needed() {
         quorums: |_| vec![vec![Node(0), Node(1)]],
         ..NEEDS_R3
     };
-    // It is too slow for anybody, and the core is made larger for both.
+    // Both engines are too slow to make progress, and both need a larger core.
     let verdict = |subject: &'static Declared| {
         let mut plan = testing::with(&[(250, 100, Fault::DiskLoss(Who::Nodes(vec![Node(2)])))]);
         plan.heal.core = vec![Node(0)];
@@ -130,7 +134,7 @@ fn damage_excuses_a_stall_only_where_it_struck_a_replica_that_is_needed() {
 }
 
 #[test]
-fn whoever_asks_for_patience_is_slow_and_does_not_stall() {
+fn timeout_multiplier_lets_a_slow_engine_pass() {
     static SLOW: Declared = Declared {
         slower: 100,
         patience: 1,
@@ -143,7 +147,8 @@ fn whoever_asks_for_patience_is_slow_and_does_not_stall() {
     let [slow, patient] = [&SLOW, &PATIENT].map(record);
     assert_eq!(slow.verdict, Verdict::Liveness, "{:?}", slow.message);
     assert_eq!(patient.verdict, Verdict::Pass, "{:?}", patient.message);
-    // As `explain` asks whether it is merely slow. By this heal it has acknowledged something.
+    // `explain` sets the run's multiplier in this way. The late heal lets the engine acknowledge a
+    // write, so that there is an audit.
     let mut plan = testing::plan(3);
     (plan.heal.at, plan.end.time) = (Instant(40_000_000_000), Instant(60_000_000_000));
     let audited = |patience| {
@@ -158,7 +163,7 @@ fn whoever_asks_for_patience_is_slow_and_does_not_stall() {
 }
 
 #[test]
-fn a_quorum_of_nobody_or_of_strangers_cannot_be() {
+fn quorum_that_is_empty_or_has_unknown_replicas_is_rejected() {
     let is_impossible = |quorums| {
         let subject = Declared {
             slower: 1,
@@ -169,5 +174,5 @@ fn a_quorum_of_nobody_or_of_strangers_cannot_be() {
     };
     assert!(is_impossible(|_| vec![Vec::new()]));
     assert!(is_impossible(|_| vec![vec![Node(0)], vec![Node(3)]]));
-    assert!(!is_impossible(everybody) && !is_impossible(|_| Vec::new()));
+    assert!(!is_impossible(all_replicas) && !is_impossible(|_| Vec::new()));
 }

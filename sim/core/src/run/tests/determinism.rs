@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn a_run_passes_on_quiet_days() {
+fn run_without_faults_passes() {
     for replicas in [1, 3, 5] {
         let outcome = run(&spec(testing::plan(replicas)));
         let record = &outcome.record;
@@ -14,16 +14,16 @@ fn a_run_passes_on_quiet_days() {
         );
         assert!(outcome.history.is_none() && outcome.tale.is_empty());
     }
-    let nobody = run(&RunSpec {
-        subject: "nobody".to_owned(),
+    let unknown = run(&RunSpec {
+        subject: "unknown".to_owned(),
         ..spec(testing::plan(3))
     })
     .record;
-    assert_eq!(nobody.verdict.name(), "inconclusive");
+    assert_eq!(unknown.verdict.name(), "inconclusive");
 }
 
 #[test]
-fn the_same_digest_comes_out_however_a_run_is_watched() {
+fn digest_does_not_depend_on_recording_instrumentation_or_checkers() {
     let mut digests = BTreeMap::new();
     for seed in 0..6 {
         let plain = run(&spec(testing::storm(seed))).record;
@@ -33,9 +33,9 @@ fn the_same_digest_comes_out_however_a_run_is_watched() {
             ..spec(testing::storm(seed))
         });
         assert_eq!(plain, recorded.record);
-        let seen = recorded.spacetime.expect("it was recorded");
+        let seen = recorded.spacetime.expect("the run was recorded");
         assert!(seen.rows().count() > 1_000);
-        let history = recorded.history.expect("it was recorded");
+        let history = recorded.history.expect("the run was recorded");
         assert!(history.lines().count() > 100 && !recorded.tale.is_empty());
         for probe in [ProbeLevel::Nothing, ProbeLevel::BugsOnly] {
             let watched = run(&RunSpec {
@@ -43,7 +43,7 @@ fn the_same_digest_comes_out_however_a_run_is_watched() {
                 ..spec(testing::storm(seed))
             })
             .record;
-            // Only memory, and what facts tell of, show how closely it was watched.
+            // Only memory use and data from instrumentation events may differ.
             assert_eq!(plain.checks["progress"], watched.checks["progress"]);
             let mut seen = RunRecord {
                 accounted_bytes: watched.accounted_bytes,
@@ -58,18 +58,23 @@ fn the_same_digest_comes_out_however_a_run_is_watched() {
             });
             assert_eq!(seen, watched);
         }
-        let judged = run_judged(&spec(testing::storm(seed)), &Synod, Counting::default()).record;
+        let judged = run_judged(
+            &spec(testing::storm(seed)),
+            &Synod,
+            EventNumbering::default(),
+        )
+        .record;
         assert_eq!(plain.digest, judged.digest);
         digests.insert(plain.digest, seed);
     }
-    assert_eq!(digests.len(), 6, "seeds differ");
+    assert_eq!(digests.len(), 6, "each seed must have its own digest");
 }
 
-/// Watches everything and has nothing against it.
+/// A checker that asserts consecutive event numbers and reports no violation.
 #[derive(Clone, Default)]
-struct Counting(u64);
+struct EventNumbering(u64);
 
-impl Observer for Counting {
+impl Observer for EventNumbering {
     fn on(&mut self, stamp: Stamp, _: &Event<'_>) -> ControlFlow<()> {
         assert_eq!(stamp.number, self.0, "events are numbered without gaps");
         self.0 += 1;
@@ -77,7 +82,7 @@ impl Observer for Counting {
     }
 }
 
-impl Judge for Counting {
+impl Judge for EventNumbering {
     type Auditor = ();
 
     fn violation(&self) -> Option<Violation> {
@@ -87,7 +92,7 @@ impl Judge for Counting {
     fn auditor(&self, _: &[Sent]) -> Self::Auditor {}
 
     fn close(&mut self, ready_core: &[Node]) -> Closing {
-        // None of a fork is.
+        // A fork closes with an empty core.
         assert!(ready_core.is_empty() || ready_core.len() == 3);
         Closing::Passed
     }

@@ -1,4 +1,4 @@
-//! A script's expectations are a check like the others: they judge when they are asked to.
+//! Tests that a script's expectations can be enabled and disabled like any other check.
 
 use synod_builtin::abd::Abd;
 use synod_scenario::load::parse;
@@ -22,8 +22,8 @@ fn plan(step: &str) -> Plan {
     draw(&scenario.unwrap_or_else(|error| panic!("{error}")), 1)
 }
 
-/// A run of this one step: by all checks, by what clients see, by expectations alone, and by another
-/// check alone.
+/// Runs `step` four times: with all checks, black-box checks, only `expectation`, and only
+/// `agreement`.
 fn records(step: &str) -> [RunRecord; 4] {
     [
         (Checks::All, Jury::default()),
@@ -42,7 +42,7 @@ fn records(step: &str) -> [RunRecord; 4] {
 }
 
 #[test]
-fn an_unmet_expectation_fails_only_by_those_who_can_see_it() {
+fn unmet_expectation_fails_only_if_it_is_enabled_and_observable() {
     let (fails, passes) = (Verdict::Expectation, Verdict::Pass);
     for (step, by_clients) in [
         (r#"expect = { no-leader = "all", for = "1s" }"#, passes),
@@ -62,7 +62,7 @@ fn an_unmet_expectation_fails_only_by_those_who_can_see_it() {
 }
 
 #[test]
-fn one_that_is_met_takes_as_long_whoever_judges_and_counts_where_it_is_judged() {
+fn met_expectation_keeps_the_digest_and_is_counted_only_if_checked() {
     for time in ["within", "for"] {
         let records = records(&format!(r#"expect = {{ leader = "any", {time} = "9s" }}"#));
         assert!(records.iter().all(|one| one.digest == records[0].digest));
@@ -72,7 +72,7 @@ fn one_that_is_met_takes_as_long_whoever_judges_and_counts_where_it_is_judged() 
 }
 
 #[test]
-fn what_a_subject_does_not_show_is_not_judged() {
+fn expectation_on_state_that_the_engine_hides_is_not_checked() {
     let judged = |step| {
         let record = run_judged(&RunSpec::new(plan(step)), &Abd, ()).record;
         record.checks.get(EXPECTATION).copied()

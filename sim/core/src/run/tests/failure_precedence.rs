@@ -1,4 +1,4 @@
-//! What clients saw counts, whatever ended the run and however late it came.
+//! Tests that the client history is checked however the run ends, including late replies.
 
 use synod_check::verdict::histories::LINEARIZABILITY;
 use synod_linearizability::checker::models::check_model;
@@ -9,7 +9,8 @@ use synod_scenario::plan::draw::draw;
 use crate::glossary::names;
 use crate::run::*;
 
-/// A deposed primary answers a read whose client has asked somebody else in the meantime, and been answered.
+/// A deposed primary answers a read after the client has already got an answer from another
+/// replica.
 const SECOND_ANSWER: &str = r#"
 format = 1
 title = "t"
@@ -43,7 +44,7 @@ at = "8s"
 core = ["r2", "r3"]
 "#;
 
-/// A store that splits its brain, and is told to come back at once.
+/// An engine with split brain, and a recovery deadline too short to meet.
 const STALL: &str = r#"
 format = 1
 title = "t"
@@ -75,22 +76,26 @@ fn judged(text: &str, seed: u64, by: &[&str]) -> RunOutcome {
 }
 
 #[test]
-fn an_answer_that_nobody_waits_for_any_more_is_evidence() {
+fn late_second_reply_is_checked() {
     let outcome = judged(SECOND_ANSWER, 1, &[LINEARIZABILITY]);
     let record = &outcome.record;
     assert_eq!(record.verdict, Verdict::Safety, "{:?}", record.message);
     let message = record.message.as_deref().unwrap_or_default();
     assert!(message.ends_with("an older value came back"), "{message}");
-    let told = |line: &Line| line.text.contains("another answer to its get x");
-    assert!(outcome.tale.iter().any(told), "{:#?}", outcome.tale);
-    let lines = outcome.history.expect("it was recorded");
-    let history = read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("it can be read");
+    let is_logged = |line: &Line| line.text.contains("another answer to its get x");
+    assert!(outcome.tale.iter().any(is_logged), "{:#?}", outcome.tale);
+    let lines = outcome.history.expect("the run was recorded");
+    let history =
+        read(lines.as_bytes(), Format::Synod, Model::KeyValue).expect("the history is valid");
     let (_, why) = check_model(&history, Model::KeyValue, Default::default());
-    assert!(why.is_some(), "whoever reads the history finds it too");
+    assert!(
+        why.is_some(),
+        "a standalone checker must find the violation too"
+    );
 }
 
 #[test]
-fn a_stall_hides_no_lost_write() {
+fn stall_does_not_hide_a_lost_write() {
     let verdict = |seed, by: &[&str]| judged(STALL, seed, by).record.verdict;
     let mut lost = 0;
     for seed in 0..6 {

@@ -1,15 +1,16 @@
-//! A run can be copied at every event, and goes on as the one that was not; a branch of the copy
-//! comes out again in a straight line.
+//! Tests that a copy of a run continues like the original, and that a branch replays from the
+//! start.
 
 use std::collections::BTreeSet;
 
 use synod_builtin::paxos::Synod;
 use synod_scenario::choices::Branch;
 
+use crate::run::course::Phase;
 use crate::run::*;
 use crate::world::testing;
 
-/// A prime, so that copies do not keep step with anything.
+/// The number of events between copies. It is prime to avoid aligning with any periodic activity.
 const EVERY: u64 = 997;
 
 fn spec(seed: u64, bug: Option<&str>) -> RunSpec {
@@ -20,100 +21,108 @@ fn spec(seed: u64, bug: Option<&str>) -> RunSpec {
     }
 }
 
-fn begun(spec: &RunSpec) -> Run<Court> {
-    let court = Court::new(3, Synod.reader(), spec.checks, spec.jury.clone());
-    Run::begin(spec, &Synod, court)
+fn start(spec: &RunSpec) -> Run<Court> {
+    let checker = Court::new(3, Synod.reader(), spec.checks, spec.jury.clone());
+    Run::begin(spec, &Synod, checker)
 }
 
-/// All that a run gives: the record, the history, what is told.
+/// The record, the client history and the event log of a run.
 type Outcome = (RunRecord, String, String);
 
-fn to_the_end(mut run: Run<Court>, spec: &RunSpec) -> Outcome {
+fn finish(mut run: Run<Court>, spec: &RunSpec) -> Outcome {
     run.whole();
     let outcome = run.outcome(spec);
     assert!(outcome.tale.len() > 10);
     let tale = outcome.tale.iter().map(|line| format!("{line:?}\n"));
-    let history = outcome.history.expect("it was recorded");
+    let history = outcome.history.expect("the run was recorded");
     (outcome.record, history, tale.collect())
 }
 
-fn are_equal(one: &Outcome, other: &Outcome, what: &str) {
-    assert_eq!(one.0, other.0, "{what}");
+fn assert_same(one: &Outcome, other: &Outcome, context: &str) {
+    assert_eq!(one.0, other.0, "{context}");
     for (one, other) in [(&one.1, &other.1), (&one.2, &other.2)] {
         let differ = one
             .lines()
             .zip(other.lines())
             .find(|(one, other)| one != other);
-        assert_eq!(differ, None, "{what}");
-        assert_eq!(one.len(), other.len(), "{what}");
+        assert_eq!(differ, None, "{context}");
+        assert_eq!(one.len(), other.len(), "{context}");
     }
 }
 
 fn at_event(spec: &RunSpec, event: u64) -> Run<Court> {
-    let mut run = begun(spec);
+    let mut run = start(spec);
     while run.world.events() < event {
-        run.step().expect("a run that passes");
+        run.step().expect("the run passes");
     }
     run
 }
 
 #[test]
-fn a_copy_goes_on_as_the_run_does() {
+fn copy_continues_like_the_original() {
     let mut verdicts = BTreeSet::new();
     for (seed, bug) in [(1, None), (2, Some("batch-acked-after-first-record"))] {
         let spec = spec(seed, bug);
-        let whole = to_the_end(begun(&spec), &spec);
-        let mut run = begun(&spec);
+        let original = finish(start(&spec), &spec);
+        let mut run = start(&spec);
         let mut phases = BTreeSet::new();
-        while run.phase != course::Phase::Over {
-            let phase = format!("{:?}", run.phase);
-            let phase = phase.split(['(', ' ']).next().expect("a name").to_owned();
+        while run.phase != Phase::Over {
+            let phase = match run.phase {
+                Phase::Chaos => "faults",
+                Phase::Writes(_) => "recovery",
+                Phase::Quiet(_) => "idle",
+                Phase::ReadBack { .. } => "final reads",
+                Phase::CatchUp { .. } => "catch-up",
+                Phase::Unrest { .. } | Phase::Over => "other",
+            };
             if phases.insert(phase) || run.world.events().is_multiple_of(EVERY) {
                 let copy = run.fork().expect("the engine can be copied");
-                let what = format!("a copy at {}", run.world.events());
-                are_equal(&to_the_end(copy, &spec), &whole, &what);
+                let context = format!("a copy at {}", run.world.events());
+                assert_same(&finish(copy, &spec), &original, &context);
             }
             if run.step().is_err() {
                 break;
             }
         }
-        if whole.0.verdict == Verdict::Pass {
-            let all = ["CatchUp", "Chaos", "Quiet", "ReadBack", "Writes"];
-            assert_eq!(phases.iter().collect::<Vec<_>>(), all);
+        if original.0.verdict == Verdict::Pass {
+            let all = ["catch-up", "faults", "final reads", "idle", "recovery"];
+            assert_eq!(phases, BTreeSet::from(all));
         }
-        verdicts.insert(whole.0.verdict.name());
+        verdicts.insert(original.0.verdict.name());
     }
-    assert_eq!(verdicts.len(), 2, "one passes, one fails: {verdicts:?}");
+    assert_eq!(
+        verdicts.len(),
+        2,
+        "one run must pass and one must fail: {verdicts:?}"
+    );
 }
 
 #[test]
-fn a_branch_is_a_straight_line() {
+fn branch_matches_its_replay_from_the_start() {
     let spec = spec(2, None);
-    let whole = to_the_end(begun(&spec), &spec);
-    let mut branched = BTreeSet::from([whole.0.digest.clone()]);
-    for (event, salt) in [(0, 7), (1500, 7), (1500, 8), (whole.0.events - 500, 7)] {
-        let mut copy = at_event(&spec, event).fork().expect("a copy");
+    let original = finish(start(&spec), &spec);
+    let mut branched = BTreeSet::from([original.0.digest.clone()]);
+    for (event, salt) in [(0, 7), (1500, 7), (1500, 8), (original.0.events - 500, 7)] {
+        let mut copy = at_event(&spec, event)
+            .fork()
+            .expect("the engine can be copied");
         copy.branch(salt);
-        let mut straight = spec.clone();
-        straight.plan.branches = vec![Branch { event, salt }];
-        let outcome = to_the_end(begun(&straight), &straight);
-        are_equal(
-            &to_the_end(copy, &spec),
-            &outcome,
-            &format!("{event} {salt}"),
-        );
+        let mut replay = spec.clone();
+        replay.plan.branches = vec![Branch { event, salt }];
+        let outcome = finish(start(&replay), &replay);
+        assert_same(&finish(copy, &spec), &outcome, &format!("{event} {salt}"));
         assert!(branched.insert(outcome.0.digest), "{event} {salt}");
-        // And from a branch another.
+        // Branch again from the branch.
         let again = Branch {
             event: event + 100,
             salt,
         };
-        let mut copy = at_event(&straight, again.event);
+        let mut copy = at_event(&replay, again.event);
         copy.branch(salt);
-        straight.plan.branches.push(again);
-        let outcome = to_the_end(begun(&straight), &straight);
-        are_equal(
-            &to_the_end(copy, &spec),
+        replay.plan.branches.push(again);
+        let outcome = finish(start(&replay), &replay);
+        assert_same(
+            &finish(copy, &spec),
             &outcome,
             &format!("{event} {salt} twice"),
         );
@@ -122,16 +131,16 @@ fn a_branch_is_a_straight_line() {
 }
 
 #[test]
-fn a_branch_that_is_never_reached_is_told() {
+fn unreached_branch_is_reported() {
     let mut spec = spec(2, None);
-    let event = to_the_end(begun(&spec), &spec).0.events + 1_000_000;
+    let event = finish(start(&spec), &spec).0.events + 1_000_000;
     spec.plan.branches = vec![Branch { event, salt: 1 }];
     let record = run(&spec).record;
     assert_eq!(
         (record.verdict, record.check.as_deref()),
         (Verdict::Inconclusive, Some("unmatched"))
     );
-    let message = record.message.expect("it says which");
+    let message = record.message.expect("a failure has a message");
     assert!(
         message.contains(&format!("the branch after event {event}")),
         "{message}"

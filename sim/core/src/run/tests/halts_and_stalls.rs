@@ -1,14 +1,14 @@
 //! Tests of the verdicts for halts, stalls and exhausted budgets.
 
-use super::broken_engine::{Broken, What};
+use super::broken_engine::{Broken, Defect};
 use super::scripts::scripted;
 use super::*;
 
 #[test]
-fn a_halt_is_excused_by_damage_alone() {
-    static DISTRUSTS: Broken = Broken {
+fn halt_on_corruption_is_excused_only_by_injected_corruption() {
+    static REPORTS_CORRUPTION: Broken = Broken {
         after: Span::from_millis(1200),
-        what: What::Distrust,
+        defect: Defect::HaltOnCorruption,
     };
     let kill = (
         1000,
@@ -26,29 +26,32 @@ fn a_halt_is_excused_by_damage_alone() {
             spots: Spots::anywhere(200),
         },
     );
-    let found = verdict(testing::with(std::slice::from_ref(&kill)), &DISTRUSTS);
+    let found = verdict(
+        testing::with(std::slice::from_ref(&kill)),
+        &REPORTS_CORRUPTION,
+    );
     assert_eq!((found.0, &*found.1), ("safety", "unexplained-halt"));
-    let found = verdict(testing::with(&[rot, kill]), &DISTRUSTS);
+    let found = verdict(testing::with(&[rot, kill]), &REPORTS_CORRUPTION);
     assert_eq!((found.0, &*found.1), ("excused", "progress"), "{}", found.2);
-    assert!(found.2.contains("of 2 clients had a write answered"));
+    assert!(found.2.contains("of 2 clients completed a write"));
 }
 
 #[test]
 fn a_process_that_stops_the_clock_is_a_stall() {
     static SPINS: Broken = Broken {
         after: Span::from_millis(0),
-        what: What::Spin,
+        defect: Defect::Spin,
     };
     let record = run_judged(&spec(testing::plan(3)), &SPINS, ()).record;
     assert_eq!(record.verdict, Verdict::Liveness);
     assert_eq!(record.check.as_deref(), Some("progress"));
     assert!(record.events < 1_000_000, "{}", record.events);
-    let said = record.message.unwrap_or_default();
+    let message = record.message.unwrap_or_default();
     assert!(
-        said.contains("for 500000 events: r1 asks to be woken at 0"),
-        "{said}"
+        message.contains("for 500000 events: r1 keeps setting its deadline to 0"),
+        "{message}"
     );
-    // No damage explains it, and where progress is no matter it is no long run either.
+    // Having no corruption budget is no excuse. Without the progress check, the run is inconclusive.
     let mut plan = testing::plan(3);
     plan.budget = DamageBudget::None;
     assert_eq!(verdict(plan, &SPINS).0, "liveness");
@@ -58,17 +61,20 @@ fn a_process_that_stops_the_clock_is_a_stall() {
     };
     let record = run_judged(&unjudged, &SPINS, ()).record;
     assert_eq!(record.verdict, Verdict::Inconclusive);
-    let said = record.message.unwrap_or_default();
-    assert!(said.contains("r1 asks to be woken"), "{said}");
+    let message = record.message.unwrap_or_default();
+    assert!(
+        message.contains("r1 keeps setting its deadline"),
+        "{message}"
+    );
 }
 
 #[test]
-fn a_replica_that_halts_without_a_reason_fails_at_that_moment() {
-    static QUITS: Broken = Broken {
+fn unexplained_halt_fails_the_run_at_once() {
+    static HALTS: Broken = Broken {
         after: Span::from_millis(1200),
-        what: What::Quit,
+        defect: Defect::Halt,
     };
-    // The kill would start it again, and the run would end well, if nobody minded the halt.
+    // If the halt were ignored, the kill would restart the replica and the run would pass.
     let kill = (
         1500,
         500,
@@ -77,11 +83,11 @@ fn a_replica_that_halts_without_a_reason_fails_at_that_moment() {
             boundary: Boundary::Now,
         },
     );
-    let record = run_judged(&spec(testing::with(&[kill])), &QUITS, ()).record;
+    let record = run_judged(&spec(testing::with(&[kill])), &HALTS, ()).record;
     assert_eq!(record.verdict, Verdict::Safety);
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
     assert!(record.virtual_seconds < 1.5, "{}", record.virtual_seconds);
-    // A disk that failed in the same boot is a reason, until the next boot.
+    // A disk error explains a halt only until the next process start.
     let fails = (
         1,
         1400,
@@ -90,23 +96,24 @@ fn a_replica_that_halts_without_a_reason_fails_at_that_moment() {
             ppm: 1_000_000,
         },
     );
-    let record = run_judged(&spec(testing::with(&[fails])), &QUITS, ()).record;
+    let record = run_judged(&spec(testing::with(&[fails])), &HALTS, ()).record;
     assert_eq!(record.check.as_deref(), Some("unexplained-halt"));
     assert!(record.virtual_seconds > 1.4, "{}", record.virtual_seconds);
 }
 
 #[test]
-fn silence_is_a_stall_and_a_budget_that_runs_out_is_neither() {
+fn silence_is_a_stall_and_an_exhausted_budget_is_inconclusive() {
     let found = verdict(testing::plan(3), &Ping);
     assert_eq!((found.0, &*found.1), ("liveness", "progress"));
     assert_eq!(
         found.2,
-        "0 of 2 clients had a write answered within 5s; 4 requests that were under way at the heal \
-         have no answer; r1 has not recovered; r2 has not recovered; r3 has not recovered"
+        "the cluster did not recover within 5s of the heal: 0 of 2 clients completed a write; \
+         4 requests that were in flight at the heal got no reply; r1 has not recovered; \
+         r2 has not recovered; r3 has not recovered"
     );
     let mut plan = testing::plan(3);
     plan.budget = DamageBudget::None;
-    assert_eq!(verdict(plan, &Ping).1, "progress", "nothing is damaged");
+    assert_eq!(verdict(plan, &Ping).1, "progress", "no disk is corrupted");
     let mut plan = testing::plan(3);
     plan.end.events = 500;
     assert_eq!(verdict(plan, &PrimaryCopy).0, "inconclusive");

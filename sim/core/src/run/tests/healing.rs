@@ -2,9 +2,9 @@
 
 use super::*;
 
-/// Each of three replicas is outside the core once, and goes on like this: whether the next one, and the one
-/// after that, still hear it long after the heal.
-fn are_heard(others: Outside) -> [[bool; 2]; 3] {
+/// Leaves each of three replicas outside the core in turn. Returns whether the next replica, and the
+/// replica after that, still receive its messages 300 ms after the heal.
+fn reachable_after_heal(others: Outside) -> [[bool; 2]; 3] {
     let mut lost = false;
     let heard = [0, 1, 2].map(|outside: u8| {
         let core = [(outside + 1) % 3, (outside + 2) % 3];
@@ -30,19 +30,19 @@ fn are_heard(others: Outside) -> [[bool; 2]; 3] {
                 .any(|line| line.starts_with(&text))
         })
     });
-    assert!(lost, "what is said on a link that is cut is lost");
+    assert!(lost, "a cut link must drop messages");
     heard
 }
 
 #[test]
-fn those_outside_the_core_go_on_deaf_mute_or_at_the_end_of_a_chain() {
-    assert_eq!(are_heard(Outside::Deaf), [[true, true]; 3]);
-    assert_eq!(are_heard(Outside::Mute), [[false, false]; 3]);
-    assert_eq!(are_heard(Outside::Chained), [[true, false]; 3]);
+fn replicas_outside_the_core_can_stay_deaf_mute_or_chained() {
+    assert_eq!(reachable_after_heal(Outside::Deaf), [[true, true]; 3]);
+    assert_eq!(reachable_after_heal(Outside::Mute), [[false, false]; 3]);
+    assert_eq!(reachable_after_heal(Outside::Chained), [[true, false]; 3]);
 }
 
 #[test]
-fn those_outside_the_core_are_gone_for_good() {
+fn replicas_outside_the_core_are_killed_by_default() {
     let mut plan = testing::plan(3);
     plan.heal.core = vec![Node(1), Node(2)];
     let outcome = run(&RunSpec {
@@ -55,7 +55,7 @@ fn those_outside_the_core_are_gone_for_good() {
     );
     assert!(
         !outcome.record.faults.contains_key("kill"),
-        "taking the rest away is no fault"
+        "a kill by the heal must not count as a fault"
     );
     assert!(
         outcome
@@ -66,7 +66,7 @@ fn those_outside_the_core_are_gone_for_good() {
 }
 
 #[test]
-fn a_replica_whose_disk_is_damaged_or_lost_is_repaired_or_halts_and_the_others_carry_on() {
+fn cluster_survives_the_corruption_or_loss_of_one_disk() {
     let one = || Who::Nodes(vec![Node(0)]);
     let kill = (
         1000,
@@ -80,7 +80,7 @@ fn a_replica_whose_disk_is_damaged_or_lost_is_repaired_or_halts_and_the_others_c
         who: one(),
         spots: Spots::anywhere(200).of("log-"),
     };
-    for (fault, ends) in [
+    for (fault, milestone) in [
         (Fault::DiskLoss(one()), "halted"),
         (Fault::MisdirectedWrite(one()), "repaired"),
         (errors, "repaired"),
@@ -88,7 +88,7 @@ fn a_replica_whose_disk_is_damaged_or_lost_is_repaired_or_halts_and_the_others_c
         let kind = fault.kind();
         let mut plan = testing::with(&[(500, 300, fault), kill.clone()]);
         plan.workload.operations = 300;
-        // What cannot be read is tried for some seconds.
+        // The engine retries an unreadable sector for several seconds.
         plan.heal.at = Instant(8_000_000_000);
         plan.heal.core = vec![Node(1), Node(2)];
         let record = run(&spec(plan)).record;
@@ -102,8 +102,11 @@ fn a_replica_whose_disk_is_damaged_or_lost_is_repaired_or_halts_and_the_others_c
             "{kind}: {:?}",
             record.faults
         );
-        assert_eq!(record.milestones.get(ends), Some(&1), "{kind}");
+        assert_eq!(record.milestones.get(milestone), Some(&1), "{kind}");
         let fails = record.faults.get("read-failure");
-        assert_eq!(fails, None, "{kind}: no fault fails reads");
+        assert_eq!(
+            fails, None,
+            "{kind}: a sector error must not count as a read-failure fault"
+        );
     }
 }

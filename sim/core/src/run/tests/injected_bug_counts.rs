@@ -3,22 +3,24 @@
 use super::*;
 
 #[test]
-fn what_a_bug_does_after_the_last_read_counts_if_the_run_fails_by_it() {
-    let library = Library::open(None, &names()).expect("it is built in");
-    let scenario = library.get("liveness/many-elections").expect("it is there");
+fn bug_trigger_after_the_final_reads_counts_if_the_run_fails() {
+    let library = Library::open(None, &names()).expect("the library is built in");
+    let scenario = library
+        .get("liveness/many-elections")
+        .expect("the scenario exists");
     // In this seed the second snapshot is durable while the core catches up.
     let spec = RunSpec {
         bug: Some("log-cut-behind-newest".to_owned()),
         ..spec(draw(&scenario, 97_200_077))
     };
     let record = run(&spec).record;
-    let (_, triggered) = record.bug.expect("one is planted");
+    let (_, triggered) = record.bug.expect("a bug is injected");
     assert_eq!(record.verdict, Verdict::Safety);
     assert!(triggered > 0);
 }
 
 #[test]
-fn what_a_bug_did_in_whoever_an_audit_leaves_out_counts() {
+fn bug_counts_survive_the_removal_of_a_replica_in_an_audit() {
     for bug in ["promise-pair-unnamed", "torn-tail-not-truncated"] {
         let spec = RunSpec {
             bug: Some(bug.to_owned()),

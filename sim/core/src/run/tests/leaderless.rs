@@ -1,4 +1,4 @@
-//! Runs of an engine in which nobody leads, each of which failed once.
+//! Regression tests of the simulated clients against a leaderless engine.
 
 use synod_builtin::abd::Abd;
 use synod_scenario::library::Library;
@@ -14,13 +14,15 @@ fn passes(name: &str, seed: u64) {
     assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.message);
 }
 
-/// 21 attempts, each at a replica that was drawn anew, never met the one that reaches a quorum.
+/// With replicas picked at random, all 21 attempts of this seed miss the only replica that can
+/// reach a quorum.
 #[test]
-fn what_a_script_expects_is_asked_of_all_in_turn() {
+fn scripted_request_tries_every_replica_in_turn() {
     passes("liveness/constrained", 65);
 }
 
-/// Two puts of a session that is gone, tried again in turn, were sent elsewhere for ever.
+/// In this seed, two puts of a lost session are retried alternately. If only one is remembered,
+/// both are redirected forever.
 #[test]
 fn all_puts_of_a_lost_session_are_remembered() {
     passes("liveness/many-elections", 8);

@@ -1,4 +1,4 @@
-//! Whole runs, each with the verdict that it must have.
+//! Tests that execute whole runs, and the helpers that they share.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -26,6 +26,7 @@ use synod_scenario::plan::{Expectation, Expected, Healing, Mix, Step as PlanStep
 use super::*;
 use crate::glossary::names;
 use crate::ping::Ping;
+use crate::world::audit::nobody_but;
 use crate::world::clock::EPOCH;
 use crate::world::testing;
 
@@ -59,7 +60,7 @@ fn spec(plan: Plan) -> RunSpec {
     RunSpec::new(plan)
 }
 
-/// (verdict, check, message).
+/// Runs `plan` without trace checkers. Returns the verdict, the check and the message.
 fn verdict(plan: Plan, subject: &'static dyn Subject) -> (&'static str, String, String) {
     let record = run_judged(&spec(plan), subject, ()).record;
     (

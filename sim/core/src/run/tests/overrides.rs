@@ -1,10 +1,10 @@
-//! Single decisions that go as they are told, by what a person would call them.
+//! Tests of overrides, which fix the outcome of one named message or disk operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Mutex;
 
-use super::recording_choices::{Log, Recorded};
+use super::recording_choices::{Log, RecordingChoices};
 use synod_adapter::ids::{Client, Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_builtin::paxos::Synod;
@@ -26,7 +26,7 @@ use crate::run::*;
 use crate::world::tally::Effect;
 use crate::world::testing;
 
-/// The names of all messages: by link, in the order in which they were sent.
+/// Records the name of every message, by link and in send order.
 #[derive(Clone, Default)]
 struct Names {
     sent: BTreeMap<(Endpoint, Endpoint), Vec<MessageName>>,
@@ -38,16 +38,20 @@ impl Observer for Names {
         let Event::Sent { from, to, bytes } = event else {
             return ControlFlow::Continue(());
         };
-        let reader = Synod.reader().expect("it has one");
+        let reader = Synod.reader().expect("the engine has a reader");
         let sent = self.sent.entry((*from, *to)).or_default();
-        let by_number = message(*from, *to, u32::try_from(sent.len() + 1).expect("few"));
+        let by_number = message(
+            *from,
+            *to,
+            u32::try_from(sent.len() + 1).expect("the count fits in 32 bits"),
+        );
         let described = reader.describe(bytes);
         sent.push(described.map_or(by_number.clone(), |described| {
             let key = (*from, *to, described.kind, described.slot);
             let nth = self.counted.entry(key).or_default();
             *nth += 1;
             MessageName {
-                // Without a slot in the name any would fit.
+                // Messages without a slot are named by their number on the link.
                 kind: described.slot.map(|_| described.kind.to_owned()),
                 slot: described.slot,
                 nth: described.slot.map_or(by_number.nth, |_| *nth),
@@ -58,8 +62,8 @@ impl Observer for Names {
     }
 }
 
-/// This plan's world at the end of its fault phase.
-fn chaos<O: Observer>(plan: &Plan, choices: Box<dyn Choices>, observer: O) -> World<O> {
+/// Runs the fault phase of `plan`, and returns the world.
+fn fault_phase<O: Observer>(plan: &Plan, choices: Box<dyn Choices>, observer: O) -> World<O> {
     let spec = RunSpec {
         probe: ProbeLevel::Nothing,
         ..RunSpec::new(plan.clone())
@@ -71,31 +75,32 @@ fn chaos<O: Observer>(plan: &Plan, choices: Box<dyn Choices>, observer: O) -> Wo
 }
 
 fn digest(plan: &Plan) -> (u64, Vec<String>) {
-    let world = chaos(plan, Box::new(Seeded::new(plan.seed)), ());
+    let world = fault_phase(plan, Box::new(Seeded::new(plan.seed)), ());
     (world.digest(), world.unmatched())
 }
 
-/// What was decided in the fault phase of this plan, and what was sent.
+/// Returns the random decisions and the messages of the fault phase.
 fn decided(plan: &Plan) -> (Log, Names) {
     let log = Arc::new(Mutex::new(Log::new()));
-    let choices = Recorded::new(plan.seed, |label| label, log.clone());
-    let world = chaos(plan, Box::new(choices), Names::default());
-    let log = std::mem::take(&mut *log.lock().expect("nobody panics with the log"));
+    let choices = RecordingChoices::new(plan.seed, |label| label, log.clone());
+    let world = fault_phase(plan, Box::new(choices), Names::default());
+    let log = std::mem::take(&mut *log.lock().expect("the lock is not poisoned"));
     (log, world.observer().clone())
 }
 
-/// A word of an oracle as a number below a range.
+/// Scales a random word to `0..range`.
 fn below(word: u64, range: u64) -> u64 {
-    u64::try_from((u128::from(word) * u128::from(range)) >> 64).expect("below a u64")
+    u64::try_from((u128::from(word) * u128::from(range)) >> 64)
+        .expect("the result is less than `range`")
 }
 
-/// What the weather did to every message, by name.
-fn weather(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
+/// Converts the logged background network faults into one override per message.
+fn as_overrides(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
     let Distribution::Uniform(low, high) = network.latency else {
         panic!("latency is drawn from a range");
     };
     let end = |party| match party {
-        0..16 => Endpoint::Node(Node(u8::try_from(party).expect("few"))),
+        0..16 => Endpoint::Node(Node(u8::try_from(party).expect("the id is below 16"))),
         _ => Endpoint::Client(Client(party - 16)),
     };
     let happens = |word, ppm: u32| {
@@ -124,7 +129,7 @@ fn weather(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
             }
             Topic::Corrupt => {
                 let how = happens(word, network.corrupt);
-                passage.damage = how.map(|word| u32::try_from(word).expect("half a word"));
+                passage.damage = how.map(|word| u32::try_from(word).expect("the word has 32 bits"));
             }
             _ => panic!("{topic:?} is not drawn in this plan"),
         }
@@ -137,29 +142,29 @@ fn weather(network: &Network, log: &Log, names: &Names) -> Vec<Override> {
 }
 
 #[test]
-fn a_run_whose_weather_is_told_by_name_is_the_same_run() {
+fn overrides_reproduce_the_background_network_faults() {
     for seed in 0..3 {
-        let stormy = testing::storm(seed);
-        let (log, names) = decided(&stormy);
-        let overrides = weather(&stormy.network, &log, &names);
+        let faulty = testing::storm(seed);
+        let (log, names) = decided(&faulty);
+        let overrides = as_overrides(&faulty.network, &log, &names);
         let by_slot =
             |one: &&Override| matches!(one, Override::Message(name, _) if name.slot.is_some());
         assert!(overrides.len() > 1000 && overrides.iter().filter(by_slot).count() > 100);
-        let mut told = stormy.clone();
-        told.network = Network {
+        let mut overridden = faulty.clone();
+        overridden.network = Network {
             latency: Distribution::Constant(Span::from_secs(1)),
             loss: 0,
             duplicate: 0,
             corrupt: 0,
             beyond_contract: false,
-            ..stormy.network
+            ..faulty.network
         };
-        told.overrides = overrides;
-        assert_eq!(digest(&told), digest(&stormy), "seed {seed}");
-        // Each one counts.
+        overridden.overrides = overrides;
+        assert_eq!(digest(&overridden), digest(&faulty), "seed {seed}");
+        // Changing one override changes the run.
         for lost in [Some(true), Some(false)] {
-            let mut other = told.clone();
-            // Some are sent into a cut at first.
+            let mut other = overridden.clone();
+            // Skip the early messages, some of which a partition drops anyway.
             let half = other.overrides.len() / 2;
             let flipped = other.overrides[half..]
                 .iter_mut()
@@ -171,10 +176,10 @@ fn a_run_whose_weather_is_told_by_name_is_the_same_run() {
                     }
                     _ => None,
                 });
-            flipped.expect("one that goes otherwise").lost = lost;
+            flipped.expect("some override has another outcome").lost = lost;
             let differs = lost == Some(true);
             assert_eq!(
-                digest(&other).0 != digest(&stormy).0,
+                digest(&other).0 != digest(&faulty).0,
                 differs,
                 "seed {seed}"
             );
@@ -182,7 +187,7 @@ fn a_run_whose_weather_is_told_by_name_is_the_same_run() {
     }
 }
 
-/// The message of this number on a link.
+/// Names the `nth` message on a link.
 const fn message(from: Endpoint, to: Endpoint, nth: u32) -> MessageName {
     MessageName {
         from,
@@ -216,20 +221,20 @@ fn of_sync(node: u8, nth: u32, treatment: Treatment) -> Override {
     of_disk(node, Operation::Sync, nth, treatment)
 }
 
-fn told(overrides: Vec<Override>) -> RunRecord {
+fn run_with(overrides: Vec<Override>) -> RunRecord {
     let mut plan = testing::plan(3);
     plan.overrides = overrides;
     run(&RunSpec::new(plan)).record
 }
 
 #[test]
-fn a_failed_and_a_slow_sync_come_where_they_were_told() {
-    let plain = told(Vec::new());
+fn override_fails_or_slows_the_named_fsync() {
+    let plain = run_with(Vec::new());
     let fails = Treatment {
         fails: Some(true),
         takes: None,
     };
-    let failed = told(vec![of_sync(1, 9, fails)]);
+    let failed = run_with(vec![of_sync(1, 9, fails)]);
     assert_eq!(failed.verdict, Verdict::Pass, "{failed:?}");
     assert_eq!(
         (failed.faults["override"], failed.faults["sync-failure"]),
@@ -239,7 +244,7 @@ fn a_failed_and_a_slow_sync_come_where_they_were_told() {
         fails: None,
         takes: Some(Span::from_millis(40)),
     };
-    let slow = told(vec![of_sync(1, 9, slow)]);
+    let slow = run_with(vec![of_sync(1, 9, slow)]);
     assert_eq!(slow.verdict, Verdict::Pass, "{slow:?}");
     assert!(!slow.faults.contains_key("sync-failure") && slow.faults["override"] == 1);
     let digests = [&plain, &failed, &slow].map(|record| record.digest.clone());
@@ -247,13 +252,13 @@ fn a_failed_and_a_slow_sync_come_where_they_were_told() {
 }
 
 #[test]
-fn what_names_nothing_is_reported_and_the_run_does_not_pass() {
+fn unmatched_override_makes_the_run_inconclusive() {
     let lost = Passage {
         lost: Some(true),
         ..Passage::default()
     };
-    // Nobody sends itself anything.
-    let record = told(vec![
+    // A replica never sends to itself.
+    let record = run_with(vec![
         of_accept(0, 0, 5, lost),
         of_sync(0, 1, Treatment::default()),
     ]);
@@ -266,7 +271,7 @@ fn what_names_nothing_is_reported_and_the_run_does_not_pass() {
 }
 
 #[test]
-fn a_sync_that_is_told_to_work_works_under_a_fault() {
+fn override_makes_an_fsync_succeed_despite_a_fault() {
     let mut plan = testing::with(&[(
         200,
         2000,
@@ -296,7 +301,7 @@ fn a_sync_that_is_told_to_work_works_under_a_fault() {
 }
 
 #[test]
-fn an_audit_owes_an_answer_that_was_sent_and_lost() {
+fn audit_covers_an_acknowledgement_that_was_sent_but_lost() {
     let lost = Passage {
         lost: Some(true),
         ..Passage::default()
@@ -305,7 +310,7 @@ fn an_audit_owes_an_answer_that_was_sent_and_lost() {
         let (from, to) = (Endpoint::Node(Node(from)), Endpoint::Client(Client(to)));
         Override::Message(message(from, to, nth), lost)
     };
-    // The primary answers before its backups know.
+    // The primary acknowledges a write before its backups have it.
     let of = |seed| {
         let mut plan = testing::plan(3);
         plan.seed = seed;
@@ -332,8 +337,8 @@ fn an_audit_owes_an_answer_that_was_sent_and_lost() {
         .tale
         .iter()
         .find(|line| line.text.starts_with("fork of the run"))
-        .expect("the story goes on in the fork");
-    let history = outcome.history.expect("it was recorded");
+        .expect("the event log includes the fork");
+    let history = outcome.history.expect("the run was recorded");
     let lines = history.lines().map(|line| {
         let line: serde_json::Value = serde_json::from_str(line).expect("a line of JSON");
         (
@@ -341,10 +346,13 @@ fn an_audit_owes_an_answer_that_was_sent_and_lost() {
             line["time"].as_u64().expect("a number"),
         )
     });
-    let (heard, asked): (Vec<_>, Vec<_>) = lines.partition(|(heard, _)| *heard);
-    assert!(asked.iter().any(|(_, at)| *at < fork.number));
-    assert!(heard.iter().all(|(_, at)| *at >= fork.number), "{history}");
-    // Whoever checks the history by itself sees what the audit saw.
+    let (completions, others): (Vec<_>, Vec<_>) = lines.partition(|(is_ok, _)| *is_ok);
+    assert!(others.iter().any(|(_, at)| *at < fork.number));
+    assert!(
+        completions.iter().all(|(_, at)| *at >= fork.number),
+        "{history}"
+    );
+    // The recorded history must show the same violation to a standalone checker.
     let history = read(history.as_bytes(), Format::Synod, Model::KeyValue).expect("a history");
     let seen = linearizability::check(&history, Budget::default()).verdict;
     let is_refuted = matches!(seen, linearizability::Verdict::NotLinearizable { .. });
@@ -352,17 +360,17 @@ fn an_audit_owes_an_answer_that_was_sent_and_lost() {
 }
 
 #[test]
-fn what_was_told_is_not_told_to_an_audit() {
+fn overrides_do_not_apply_in_an_audit() {
     let mut plan = testing::plan(3);
     plan.overrides = vec![of_sync(0, 1_000_000, Treatment::default())];
-    let world = chaos(&plan, Box::new(Seeded::new(plan.seed)), ());
+    let world = fault_phase(&plan, Box::new(Seeded::new(plan.seed)), ());
     assert_eq!(world.unmatched(), ["the 1000000th sync of r1"]);
     let all: Vec<Node> = (0..3).map(Node).collect();
     assert_eq!(world.after_power_loss(&all, ()).unmatched(), [""; 0]);
 }
 
 #[test]
-fn what_is_told_comes_in_place_of_faults_that_make_slow() {
+fn override_takes_precedence_over_slowness_faults() {
     let all = [
         Fault::SlowDisk {
             who: Who::All,
@@ -378,7 +386,7 @@ fn what_is_told_comes_in_place_of_faults_that_make_slow() {
     plan.heal.at = Instant(1_000_000_000);
     plan.workload.operations = 0;
     let effects = |plan: &Plan| {
-        let world = chaos(plan, Box::new(Seeded::new(plan.seed)), ());
+        let world = fault_phase(plan, Box::new(Seeded::new(plan.seed)), ());
         let of = |one| {
             let (effects, _) = world.counters();
             effects
@@ -414,9 +422,9 @@ fn what_is_told_comes_in_place_of_faults_that_make_slow() {
                 .extend(peers.map(|name| Override::Message(name, passage)));
         }
     }
-    let [fewer, link, told] = effects(&plan);
+    let [fewer, link, overrides] = effects(&plan);
     assert!(
-        fewer < disk && link == 0 && told > 0,
-        "{fewer} {link} {told}"
+        fewer < disk && link == 0 && overrides > 0,
+        "{fewer} {link} {overrides}"
     );
 }

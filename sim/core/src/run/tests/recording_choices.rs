@@ -1,45 +1,45 @@
-//! An oracle that keeps what it decided, by what each decision was about: for tests of which
-//! decisions move each other. It answers as [`Seeded`] does, unless a stream is planted that
-//! several things share.
+//! A source of random decisions that logs every draw.
+//!
+//! The draws equal those of [`Seeded`], unless a test maps several labels to one stream.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use synod_scenario::choices::{Choices, Label, Matter, Seeded, Topic};
 
-/// By matter and topic, the words that were drawn, in order.
+/// The random words drawn for each matter and topic, in order.
 pub(crate) type Log = BTreeMap<(Matter, Topic), Vec<u64>>;
 
-/// The oracle of a seed, with a log that whoever made it shares.
-pub(crate) struct Recorded {
+/// Draws from a seed, and appends each word to a shared log.
+pub(crate) struct RecordingChoices {
     seeded: Seeded,
-    /// What a label is taken for.
-    planted: fn(Label) -> Label,
+    /// Maps a label to the stream that serves it.
+    stream_of: fn(Label) -> Label,
     matter: Option<Matter>,
     log: Arc<Mutex<Log>>,
 }
 
-impl Recorded {
-    pub(crate) fn new(seed: u64, planted: fn(Label) -> Label, log: Arc<Mutex<Log>>) -> Self {
+impl RecordingChoices {
+    pub(crate) fn new(seed: u64, stream_of: fn(Label) -> Label, log: Arc<Mutex<Log>>) -> Self {
         Self {
             seeded: Seeded::new(seed),
-            planted,
+            stream_of,
             matter: None,
             log,
         }
     }
 }
 
-impl Choices for Recorded {
+impl Choices for RecordingChoices {
     fn draw(&mut self, label: Label, range: u64) -> u64 {
-        let word = self.seeded.word((self.planted)(label));
+        let word = self.seeded.word((self.stream_of)(label));
         let matter = self
             .matter
-            .unwrap_or_else(|| panic!("{label:?} decides about nothing that was named"));
-        let mut log = self.log.lock().expect("nobody panics with the log");
+            .unwrap_or_else(|| panic!("{label:?} was drawn before any call to `about`"));
+        let mut log = self.log.lock().expect("the lock is not poisoned");
         log.entry((matter, label.topic)).or_default().push(word);
         u64::try_from((u128::from(word) * u128::from(range)) >> 64)
-            .expect("a number below a u64 is a u64")
+            .expect("the result is less than `range`")
     }
 
     fn about(&mut self, matter: Matter) {

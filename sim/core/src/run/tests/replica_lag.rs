@@ -1,4 +1,4 @@
-//! Steps and faults that go by what replicas durably hold.
+//! Tests of script steps and faults that depend on the slots that each replica holds durably.
 
 use synod_builtin::abd::Abd;
 use synod_check::trace::tale::{Depth, text_of};
@@ -30,7 +30,7 @@ const CUT: &str =
     "[[step]]\npartition = { groups = [[\"r3\"], [\"r1\", \"r2\", \"c1\", \"c2\"]] }\n";
 const HEALED: &str = "[[step]]\nheal = \"all\"\n";
 
-fn lacks(slots: &str) -> String {
+fn expect_lag(slots: &str) -> String {
     format!(
         "[[step]]\nexpect = {{ lag = {{ replica = \"r3\", slots = \"{slots}\" }}, within = \"2s\" }}\n"
     )
@@ -45,16 +45,16 @@ fn outcome(steps: &[&str], seed: u64, probe: ProbeLevel) -> RunOutcome {
     })
 }
 
-/// The message of a run that fails the expectation.
+/// Returns the message of a run that must fail an expectation.
 fn unmet(steps: &[&str]) -> String {
     let record = outcome(steps, 1, ProbeLevel::Nothing).record;
     assert_eq!(record.verdict, Verdict::Expectation, "{record:?}");
-    record.message.expect("it says why")
+    record.message.expect("a failure has a message")
 }
 
 #[test]
-fn a_step_waits_until_a_replica_lags_and_until_it_does_no_more() {
-    let (far, near) = (lacks("20..all"), lacks("0..2"));
+fn step_waits_for_a_replica_to_fall_behind_and_to_catch_up() {
+    let (far, near) = (expect_lag("20..all"), expect_lag("0..2"));
     for seed in 0..4 {
         let steps = [CUT, &far, HEALED, &near];
         let outcomes = [ProbeLevel::Nothing, ProbeLevel::Full].map(|probe| {
@@ -67,25 +67,28 @@ fn a_step_waits_until_a_replica_lags_and_until_it_does_no_more() {
             );
             outcome.record.digest
         });
-        assert_eq!(outcomes[0], outcomes[1], "it does not depend on facts");
+        assert_eq!(
+            outcomes[0], outcomes[1],
+            "the wait must not depend on instrumentation"
+        );
     }
 }
 
 #[test]
-fn who_does_not_lag_is_waited_for_in_vain_and_so_is_who_does() {
-    let message = unmet(&[&lacks("20..all")]);
+fn lag_expectation_fails_if_the_lag_is_too_small_or_too_large() {
+    let message = unmet(&[&expect_lag("20..all")]);
     assert!(
         message.contains("expected r3 to lack 20..all chosen slots within 2s"),
         "{message}"
     );
     assert!(message.contains("; it lacks "), "{message}");
-    let message = unmet(&[CUT, "[[step]]\nsleep = \"500ms\"\n", &lacks("0..2")]);
+    let message = unmet(&[CUT, "[[step]]\nsleep = \"500ms\"\n", &expect_lag("0..2")]);
     assert!(message.contains("; it lacks "), "{message}");
 }
 
 #[test]
-fn where_nobody_reads_the_media_the_step_takes_its_time() {
-    let text = HEAD.to_owned() + &lacks("20..all");
+fn lag_expectation_passes_if_the_files_cannot_be_decoded() {
+    let text = HEAD.to_owned() + &expect_lag("20..all");
     let scenario = parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let outcome = run_judged(&RunSpec::new(draw(&scenario, 1)), &Abd, ());
     assert_eq!(
@@ -96,8 +99,8 @@ fn where_nobody_reads_the_media_the_step_takes_its_time() {
     );
 }
 
-/// What happens with these steps, after this, as a story.
-fn story(head: &str, steps: &[&str], seed: u64) -> String {
+/// Returns the event log of a passing run, with `head` inserted before `steps`.
+fn event_log(head: &str, steps: &[&str], seed: u64) -> String {
     let text = HEAD.to_owned() + head + &steps.concat();
     let scenario = parse("x", &text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let outcome = run(&RunSpec {
@@ -114,35 +117,39 @@ fn story(head: &str, steps: &[&str], seed: u64) -> String {
 }
 
 #[test]
-fn the_last_holder_is_hit_when_the_other_copy_is_lost_and_nobody_before() {
+fn last_holder_matches_only_after_the_other_copy_is_lost() {
     const SPARED: &str = "[[step]]\nhold = \"1s\"\nkill = \"last-holder\"\n";
     const HIT: &str = "[[step]]\nhold = \"1s\"\npower-loss = \"last-holder\"\n";
-    let far = lacks("20..all");
+    let far = expect_lag("20..all");
     for (lost, left) in [("r1", "r2"), ("r2", "r1")] {
         let loss = format!("[[step]]\ndisk-loss = \"{lost}\"\n");
         for seed in 0..3 {
-            let tale = story("", &[CUT, &far, SPARED, &loss, HIT, HEALED], seed);
+            let log = event_log("", &[CUT, &far, SPARED, &loss, HIT, HEALED], seed);
             let down: Vec<&str> = ["r1", "r2", "r3"]
                 .into_iter()
-                .filter(|node| tale.contains(&format!("{node} loses power")))
+                .filter(|node| log.contains(&format!("{node} loses power")))
                 .collect();
-            assert!(!tale.contains(" is killed"), "{tale}");
-            // A lost disk takes the power of its replica as well.
+            assert!(!log.contains(" is killed"), "{log}");
+            // A disk loss includes a power loss of its replica.
             let mut both = [lost, left];
             both.sort_unstable();
-            assert_eq!(down, both, "{tale}");
+            assert_eq!(down, both, "{log}");
         }
     }
 }
 
 #[test]
-fn past_the_budget_the_last_copy_can_be_damaged() {
+fn last_copy_can_be_corrupted_without_a_budget() {
     const ROT: &str = "[[step]]\nbit-rot = { replicas = \"last-holder\", sectors = 3 }\n";
-    let far = lacks("20..all");
+    let far = expect_lag("20..all");
     let loss = "[[step]]\ndisk-loss = \"r1\"\n";
     let head = "[nemesis]\nbudget = \"none\"\n";
     let steps = [CUT, &far, ROT, loss, ROT];
-    let (before, after) = (story(head, &steps[..3], 1), story(head, &steps, 1));
-    let struck = |tale: &str| tale.matches("bit-rot at r2").count();
-    assert_eq!((struck(&before), struck(&after) > 0), (0, true), "{after}");
+    let (before, after) = (event_log(head, &steps[..3], 1), event_log(head, &steps, 1));
+    let corruptions = |log: &str| log.matches("bit-rot at r2").count();
+    assert_eq!(
+        (corruptions(&before), corruptions(&after) > 0),
+        (0, true),
+        "{after}"
+    );
 }

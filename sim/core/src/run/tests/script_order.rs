@@ -1,4 +1,4 @@
-//! Steps run in the order in which they are written, holds and times included.
+//! Tests that script steps run in their written order, including steps with `at` or `hold`.
 
 use synod_check::trace::tale::{Depth, text_of};
 use synod_scenario::load::parse;
@@ -39,16 +39,16 @@ fn a_step_with_a_time_and_a_hold_keeps_its_place() {
         "{:?}",
         outcome.record
     );
-    let tale = text_of(&outcome.tale, Depth::Story);
-    let at = |what: &str| {
-        tale.find(what)
-            .unwrap_or_else(|| panic!("`{what}` is missing in:\n{tale}"))
+    let log = text_of(&outcome.tale, Depth::Story);
+    let at = |text: &str| {
+        log.find(text)
+            .unwrap_or_else(|| panic!("`{text}` is missing in:\n{log}"))
     };
     let order = ["r3 is paused", "put x 1", "r3 goes on", "put x 2"].map(at);
-    assert!(order.is_sorted(), "{order:?} in:\n{tale}");
+    assert!(order.is_sorted(), "{order:?} in:\n{log}");
 }
 
-/// With such timeouts nobody can be elected within half a second.
+/// The election timeouts are too long for an election within 500 ms.
 const PARTED: &str = r#"
 format = 1
 title = "t"
@@ -70,7 +70,7 @@ time = "30s"
 "#;
 
 #[test]
-fn the_leader_that_a_partition_parts_is_none_of_the_others() {
+fn isolated_leader_is_not_among_the_others() {
     let scenario = parse("x", PARTED, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let record = run(&RunSpec::new(draw(&scenario, 1))).record;
     let message = record.message.unwrap_or_default();

@@ -40,7 +40,8 @@ fn invoke(client: u16, action: Action, expect: Vec<Expected>) -> Verb {
     }
 }
 
-/// The old primary is cut off with a client; the others choose a new value.
+/// Returns a script that isolates the primary with one client, writes a new value on the other side,
+/// and reads through the old primary.
 fn stale_read(expected: Vec<Expected>) -> Plan {
     let side = |who, client| Side {
         replicas: vec![who],

@@ -1,14 +1,14 @@
-//! Independence of choices: any one fault, client or part of the weather is taken out of a run, and
-//! every decision that is still made is the one that it was.
+//! Tests that random streams are independent: removing one fault, client or background fault from a
+//! plan changes no remaining decision. Shrinking relies on this.
 //!
-//! Decisions are told apart by what they are about (a message of a link, a fault at a node, a
-//! client's request), which the world says beside the label: two things that share a stream are
-//! seen as soon as one of them draws less. What a decision then means may differ, where it is one
-//! among things that are not the same any more.
+//! Each draw is identified by its [`Matter`], such as one message or one request, which is separate
+//! from its stream's label. If two matters share a stream, removing draws for the first shifts the
+//! values of the second. The tests compare raw random words, because the same word can select a
+//! different outcome when the candidates differ.
 
 use std::sync::{Arc, Mutex};
 
-use super::recording_choices::{Log, Recorded};
+use super::recording_choices::{Log, RecordingChoices};
 use synod_adapter::catalog;
 use synod_adapter::ids::{Client, FaultNumber};
 use synod_adapter::process::ProbeLevel;
@@ -28,74 +28,74 @@ use crate::glossary::names;
 use crate::run::RunSpec;
 use crate::world::world::World;
 
-/// What a label is taken for.
-type Plant = fn(Label) -> Label;
+/// Maps a label to the stream that serves it. A non-identity map injects stream sharing.
+type StreamMap = fn(Label) -> Label;
 
-/// What is taken out of a plan.
+/// A part that can be removed from a plan.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Out {
+enum Part {
     Fault(FaultNumber),
     Client(Client),
     Loss,
-    Copies,
-    Damage,
+    Duplication,
+    Corruption,
     Latency,
     DiskTimes,
     Clocks,
 }
 
-/// Everything that can be taken out.
-fn parts(plan: &Plan) -> Vec<Out> {
+/// Returns all removable parts of `plan`.
+fn parts(plan: &Plan) -> Vec<Part> {
     let scripted = plan.script.iter().filter_map(|step| match step.verb {
         Verb::Inject { number, .. } => Some(number),
         _ => None,
     });
     let faults = plan.nemesis.iter().map(|timed| timed.number);
     let clients = (0..plan.workload.clients).map(Client);
-    let weather = [
-        Out::Loss,
-        Out::Copies,
-        Out::Damage,
-        Out::Latency,
-        Out::DiskTimes,
-        Out::Clocks,
+    let background = [
+        Part::Loss,
+        Part::Duplication,
+        Part::Corruption,
+        Part::Latency,
+        Part::DiskTimes,
+        Part::Clocks,
     ];
     scripted
         .chain(faults)
-        .map(Out::Fault)
-        .chain(clients.map(Out::Client))
-        .chain(weather)
+        .map(Part::Fault)
+        .chain(clients.map(Part::Client))
+        .chain(background)
         .collect()
 }
 
-fn without(plan: &Plan, out: Out) -> Plan {
+fn without(plan: &Plan, part: Part) -> Plan {
     let mut plan = plan.clone();
     let constant = Distribution::Constant(Span::from_millis(1));
-    match out {
-        Out::Fault(number) => {
+    match part {
+        Part::Fault(number) => {
             plan.nemesis.retain(|timed| timed.number != number);
             let is =
                 |verb: &Verb| matches!(verb, Verb::Inject { number: one, .. } if *one == number);
             plan.script.retain(|step| !is(&step.verb));
         }
-        Out::Client(client) => plan.workload.idle.push(client),
-        Out::Loss => plan.network.loss = 0,
-        Out::Copies => plan.network.duplicate = 0,
-        Out::Damage => plan.network.corrupt = 0,
-        Out::Latency => plan.network.latency = constant,
-        Out::DiskTimes => (plan.disk.access, plan.disk.sync) = (constant, constant),
-        Out::Clocks => plan.clocks.fill(Clock::default()),
+        Part::Client(client) => plan.workload.idle.push(client),
+        Part::Loss => plan.network.loss = 0,
+        Part::Duplication => plan.network.duplicate = 0,
+        Part::Corruption => plan.network.corrupt = 0,
+        Part::Latency => plan.network.latency = constant,
+        Part::DiskTimes => (plan.disk.access, plan.disk.sync) = (constant, constant),
+        Part::Clocks => plan.clocks.fill(Clock::default()),
     }
     plan
 }
 
-/// A plan of the mix, with its faults of the first so many seconds.
+/// Returns the default suite's plan for `seed`, with a fault phase of at most `seconds`.
 fn plan(mix: &Mix, seed: u64, seconds: u64) -> Plan {
-    let scenario = mix.scenario(seed).expect("the mix has a scenario");
+    let scenario = mix.scenario(seed).expect("the default suite is not empty");
     cut_short(draw(scenario, seed), seconds)
 }
 
-/// A plan with its faults of the first so many seconds.
+/// Shortens the fault phase of `plan` to at most `seconds`.
 fn cut_short(mut plan: Plan, seconds: u64) -> Plan {
     let end = Instant(seconds * 1_000_000_000);
     plan.heal.at = plan.heal.at.min(end);
@@ -103,8 +103,8 @@ fn cut_short(mut plan: Plan, seconds: u64) -> Plan {
     plan
 }
 
-/// What is decided in a run of this plan, until a little after the heal.
-fn decisions(plan: &Plan, planted: Plant) -> Log {
+/// Returns the decisions of a run, until 500 ms after the heal.
+fn decisions(plan: &Plan, stream_of: StreamMap) -> Log {
     let setup = RunSpec {
         probe: ProbeLevel::Nothing,
         ..RunSpec::new(plan.clone())
@@ -112,18 +112,18 @@ fn decisions(plan: &Plan, planted: Plant) -> Log {
     .setup();
     let plan = Arc::new(plan.clone());
     let log = Arc::new(Mutex::new(Log::new()));
-    let choices = Box::new(Recorded::new(plan.seed, planted, log.clone()));
-    let subject = catalog::find("synod").expect("it is in the catalog");
+    let choices = Box::new(RecordingChoices::new(plan.seed, stream_of, log.clone()));
+    let subject = catalog::find("synod").expect("the engine is built in");
     let mut world = World::new(plan.clone(), subject, setup, choices, ());
     world.run_until(plan.heal.at);
     world.heal_core(&plan.heal.core);
     world.ask_progress(Span::from_secs(1));
     world.run_until(plan.heal.at + Span::from_millis(500));
-    std::mem::take(&mut *log.lock().expect("nobody panics with the log"))
+    std::mem::take(&mut *log.lock().expect("the lock is not poisoned"))
 }
 
-/// The first decision of each thing that came out differently in two runs that both made it.
-fn moved(one: &Log, other: &Log) -> Vec<(Matter, Topic, usize)> {
+/// Returns, for each matter and topic, the index of the first draw that differs between two runs.
+fn changed(one: &Log, other: &Log) -> Vec<(Matter, Topic, usize)> {
     let differs = |((matter, topic), words): (&(Matter, Topic), &Vec<u64>)| {
         let others = other.get(&(*matter, *topic))?;
         let at = words
@@ -135,60 +135,62 @@ fn moved(one: &Log, other: &Log) -> Vec<(Matter, Topic, usize)> {
     one.iter().filter_map(differs).collect()
 }
 
-const fn as_it_is(label: Label) -> Label {
+const fn own_stream(label: Label) -> Label {
     label
 }
 
-/// Takes every `stride`-th part out of so many plans. Says how many that were.
-fn nothing_else_moves(plans: u64, stride: usize, seconds: u64) -> usize {
+/// Applies [`check_removals`] to the first `plans` plans of the default suite. Returns the number of
+/// parts removed.
+fn check_default_suite(plans: u64, stride: usize, seconds: u64) -> usize {
     let library = Library::open(None, &names()).expect("the library opens");
-    let mix = Mix::of(&library, &[]).expect("the mix is made");
-    let mut taken = 0;
+    let mix = Mix::of(&library, &[]).expect("the default suite loads");
+    let mut removed = 0;
     for seed in 0..plans {
-        taken += take_out(&plan(&mix, seed, seconds), seed as usize % stride, stride);
+        removed += check_removals(&plan(&mix, seed, seconds), seed as usize % stride, stride);
     }
-    taken
+    removed
 }
 
-/// Takes every `stride`-th part out of a plan, from the one at `first` on. Says how many that were.
-fn take_out(plan: &Plan, first: usize, stride: usize) -> usize {
-    let whole = decisions(plan, as_it_is);
+/// Removes every `stride`-th part from index `first`, one at a time, and asserts that no other
+/// decision changes. Returns the number of parts removed.
+fn check_removals(plan: &Plan, first: usize, stride: usize) -> usize {
+    let whole = decisions(plan, own_stream);
     let parts = parts(plan).into_iter().skip(first).step_by(stride);
-    let mut taken = 0;
-    for out in parts {
-        let less = decisions(&without(plan, out), as_it_is);
-        let moved = moved(&whole, &less);
+    let mut removed = 0;
+    for part in parts {
+        let reduced = decisions(&without(plan, part), own_stream);
+        let changed = changed(&whole, &reduced);
         assert!(
-            moved.is_empty(),
-            "{} seed {} without {out:?} moves {} decisions: {:?}",
+            changed.is_empty(),
+            "{} seed {} without {part:?} changes {} decisions: {:?}",
             plan.scenario,
             plan.seed,
-            moved.len(),
-            &moved[..moved.len().min(5)]
+            changed.len(),
+            &changed[..changed.len().min(5)]
         );
-        if let Out::Fault(number) = out {
+        if let Part::Fault(number) = part {
             let its = |matter: &Matter| matches!(matter, Matter::Fault(at) if at.fault == number);
             assert!(
-                !less.keys().any(|(matter, _)| its(matter)),
-                "{out:?} goes on"
+                !reduced.keys().any(|(matter, _)| its(matter)),
+                "{part:?} still draws after its removal"
             );
         }
-        taken += 1;
+        removed += 1;
     }
-    taken
+    removed
 }
 
-/// A scenario of the library.
+/// Returns a built-in scenario.
 fn scenario(name: &str) -> Scenario {
     let (name, text) =
-        (embedded::files().iter().find(|(one, _)| *one == name)).expect("it is in the library");
-    parse(name, text, &[], &names()).expect("it is right")
+        (embedded::files().iter().find(|(one, _)| *one == name)).expect("the scenario is built in");
+    parse(name, text, &[], &names()).expect("the scenario is valid")
 }
 
-/// Faults that count messages or keep them back, too.
+/// Covers faults that count messages or hold them back.
 #[test]
-fn an_aimed_fault_that_is_taken_out_moves_no_other_decision() {
-    let mut taken = 0;
+fn removing_a_targeted_fault_changes_no_other_decision() {
+    let mut removed = 0;
     for name in [
         "safety/promises-held-back",
         "safety/votes-lost-by-kind",
@@ -196,26 +198,26 @@ fn an_aimed_fault_that_is_taken_out_moves_no_other_decision() {
     ] {
         for seed in 0..4 {
             let plan = cut_short(draw(&scenario(name), seed), 5);
-            taken += take_out(&plan, seed as usize % 2, 2);
+            removed += check_removals(&plan, seed as usize % 2, 2);
         }
     }
-    assert!(taken > 60, "{taken}");
+    assert!(removed > 60, "{removed}");
 }
 
 #[test]
-fn whatever_is_taken_out_moves_no_other_decision() {
-    assert!(nothing_else_moves(24, 5, 4) > 60);
+fn removing_a_sampled_part_changes_no_other_decision() {
+    assert!(check_default_suite(24, 5, 4) > 60);
 }
 
 #[test]
-#[ignore = "minutes: every part of 200 plans, each taken out alone"]
-fn every_single_part_of_200_plans_moves_no_other_decision() {
-    println!("{} parts", nothing_else_moves(200, 1, 8));
+#[ignore = "takes minutes"]
+fn removing_any_part_of_200_plans_changes_no_other_decision() {
+    println!("{} parts", check_default_suite(200, 1, 8));
 }
 
-/// Streams that are shared as they once were are noticed.
+/// Checks the test method itself, by injecting shared streams.
 #[test]
-fn a_shared_stream_is_noticed() {
+fn shared_stream_is_detected() {
     const fn one_stream(label: Label, topic: Topic) -> Label {
         if label.topic as u8 == topic as u8 {
             Label::of(topic, 0)
@@ -223,51 +225,53 @@ fn a_shared_stream_is_noticed() {
             label
         }
     }
-    const fn of_the_node(label: Label, topic: Topic) -> Label {
+    const fn per_node(label: Label, topic: Topic) -> Label {
         if label.topic as u8 == topic as u8 {
             Label::link(topic, 0, label.b)
         } else {
             label
         }
     }
-    let planted: [(&str, Plant); 8] = [
+    let stream_of: [(&str, StreamMap); 8] = [
         ("loss", |label| one_stream(label, Topic::Loss)),
-        ("boots", |label| of_the_node(label, Topic::Boot)),
-        ("kills", |label| of_the_node(label, Topic::KillKeep)),
-        ("power", |label| of_the_node(label, Topic::PowerKeep)),
-        ("deaths", |label| of_the_node(label, Topic::DeathInStep)),
-        ("link faults", |label| of_the_node(label, Topic::FaultLoss)),
+        ("boots", |label| per_node(label, Topic::Boot)),
+        ("kills", |label| per_node(label, Topic::KillKeep)),
+        ("power", |label| per_node(label, Topic::PowerKeep)),
+        ("deaths", |label| per_node(label, Topic::DeathInStep)),
+        ("link faults", |label| per_node(label, Topic::FaultLoss)),
         ("retries", |label| one_stream(label, Topic::Retry)),
         ("audits", |label| one_stream(label, Topic::Audit)),
     ];
     let library = Library::open(None, &names()).expect("the library opens");
-    let mix = Mix::of(&library, &[]).expect("the mix is made");
+    let mix = Mix::of(&library, &[]).expect("the default suite loads");
     let loops = scenario("storage/crash-loop");
-    for (name, planted) in planted {
+    for (name, stream_of) in stream_of {
         let noticed = (0..40).any(|seed| {
             let plan = if matches!(name, "kills" | "power" | "deaths") {
                 draw(&loops, seed)
             } else {
                 plan(&mix, seed, 8)
             };
-            let whole = decisions(&plan, planted);
+            let whole = decisions(&plan, stream_of);
             let parts = parts(&plan);
-            parts.iter().take(12).any(|out| {
-                let less = decisions(&without(&plan, *out), planted);
-                !moved(&whole, &less).is_empty()
+            parts.iter().take(12).any(|part| {
+                let reduced = decisions(&without(&plan, *part), stream_of);
+                !changed(&whole, &reduced).is_empty()
             })
         });
-        assert!(noticed, "one stream for all {name}");
+        assert!(noticed, "a shared stream for {name} was not detected");
     }
 }
 
-/// A fault that is deleted from a pinned plan's file leaves all others as they were.
 #[test]
-fn a_step_deleted_from_a_pinned_plan_changes_no_other() {
+fn deleting_a_step_from_a_reproducer_changes_no_other_step() {
     let library = Library::open(None, &names()).expect("the library opens");
-    let mix = Mix::of(&library, &[]).expect("the mix is made");
+    let mix = Mix::of(&library, &[]).expect("the default suite loads");
     for seed in 0..60 {
-        let plan = draw(mix.scenario(seed).expect("the mix has a scenario"), seed);
+        let plan = draw(
+            mix.scenario(seed).expect("the default suite is not empty"),
+            seed,
+        );
         let repro = Repro {
             scenario: plan.scenario.clone(),
             seed,
@@ -284,7 +288,7 @@ fn a_step_deleted_from_a_pinned_plan_changes_no_other() {
                 .unwrap_or_else(|error| panic!("{error}\n{edited}"));
             assert_eq!(
                 draw(&scenario, seed),
-                without(&plan, Out::Fault(timed.number))
+                without(&plan, Part::Fault(timed.number))
             );
         }
     }

@@ -1,5 +1,5 @@
-//! Faults that are aimed at messages: each hits those that it means and no other, and what is kept
-//! back comes when what it waits for has happened.
+//! Tests of targeted faults: each affects exactly the selected messages, and a held-back message is
+//! delivered when its trigger fires.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -24,7 +24,7 @@ use crate::world::testing;
 
 const LATENCY: Span = Span::from_millis(1);
 
-/// A message between replicas, and what became of it.
+/// A message between replicas, and its deliveries.
 #[derive(Clone, Debug)]
 struct Message {
     sent: Stamp,
@@ -32,22 +32,22 @@ struct Message {
     to: Node,
     kind: &'static str,
     bytes: Vec<u8>,
-    came: Vec<Stamp>,
+    delivered: Vec<Stamp>,
 }
 
 impl Message {
-    /// It came once, when it should.
-    fn is_well(&self) -> bool {
-        matches!(self.came[..], [came] if came.time == self.sent.time + LATENCY)
+    /// Whether the message was delivered once, with the usual latency.
+    fn is_unaffected(&self) -> bool {
+        matches!(self.delivered[..], [delivered] if delivered.time == self.sent.time + LATENCY)
     }
 }
 
-/// All messages between replicas, and all that messages may wait for.
+/// Records all messages between replicas, and all events that can release a held-back message.
 #[derive(Clone, Default)]
-struct Watch {
+struct MessageLog {
     messages: Vec<Message>,
-    happened: Vec<(Stamp, Until, Node)>,
-    /// By node, the ballot of its last campaign, and of its last act as leader.
+    triggers: Vec<(Stamp, Until, Node)>,
+    /// The latest ballot with which each replica campaigned, and with which it led.
     campaigned: BTreeMap<Node, (u64, u8)>,
     led: BTreeMap<Node, (u64, u8)>,
     latest: Option<((u64, u8), Node)>,
@@ -56,25 +56,27 @@ struct Watch {
     acknowledged: Vec<(Stamp, Node)>,
 }
 
-impl Watch {
+impl MessageLog {
     fn sent(&mut self, sent: Stamp, from: Node, to: Node, bytes: &[u8]) {
-        let reader = Synod.reader().expect("it has one");
-        let said = reader.describe(bytes).expect("whole when it is sent");
-        let own = said.ballot.filter(|ballot| ballot.1 == from.0);
-        match (said.kind, own) {
+        let reader = Synod.reader().expect("the engine has a reader");
+        let described = reader
+            .describe(bytes)
+            .expect("a message is intact when sent");
+        let own = described.ballot.filter(|ballot| ballot.1 == from.0);
+        match (described.kind, own) {
             ("prepare", Some(ballot)) if self.campaigned.get(&from) < Some(&ballot) => {
                 self.campaigned.insert(from, ballot);
-                self.happened.push((sent, Until::Campaigned, from));
+                self.triggers.push((sent, Until::Campaigned, from));
             }
             ("heartbeat", Some(ballot)) => {
                 if self.led.get(&from) < Some(&ballot) {
                     self.led.insert(from, ballot);
-                    self.happened.push((sent, Until::Elected, from));
+                    self.triggers.push((sent, Until::Elected, from));
                 }
                 let latest = self.latest.get_or_insert((ballot, from));
                 if ballot > latest.0 {
                     if latest.1 != from {
-                        self.happened.push((sent, Until::LeaderChanged, from));
+                        self.triggers.push((sent, Until::LeaderChanged, from));
                     }
                     *latest = (ballot, from);
                 }
@@ -85,13 +87,13 @@ impl Watch {
             sent,
             from,
             to,
-            kind: said.kind,
+            kind: described.kind,
             bytes: bytes.to_vec(),
-            came: Vec::new(),
+            delivered: Vec::new(),
         });
     }
 
-    fn came(&mut self, at: Stamp, from: Node, to: Node, bytes: &[u8]) {
+    fn delivered(&mut self, at: Stamp, from: Node, to: Node, bytes: &[u8]) {
         let same = |message: &&mut Message| (message.from, message.to) == (from, to);
         let mut same: Vec<&mut Message> = self
             .messages
@@ -99,20 +101,20 @@ impl Watch {
             .filter(|message| same(message) && message.bytes == bytes)
             .collect();
         let fits = |message: &&mut Message| {
-            message.came.is_empty() && message.sent.time + LATENCY == at.time
+            message.delivered.is_empty() && message.sent.time + LATENCY == at.time
         };
-        let late = |message: &&mut Message| message.came.is_empty();
-        let copied = |message: &&mut Message| message.came.len() == 1;
+        let late = |message: &&mut Message| message.delivered.is_empty();
+        let copied = |message: &&mut Message| message.delivered.len() == 1;
         let found = (same.iter().position(fits))
             .or_else(|| same.iter().position(late))
             .or_else(|| same.iter().rposition(copied));
-        // Nobody sent it so, if it was damaged.
+        // A corrupted message matches no sent message.
         if let Some(index) = found {
-            same[index].came.push(at);
+            same[index].delivered.push(at);
         }
     }
 
-    /// Those of a kind that were sent from one time on, in milliseconds, to another.
+    /// Returns the messages of these kinds sent in `from..to`, in milliseconds.
     fn of(&self, kinds: &[&str], from: u64, to: u64) -> impl Iterator<Item = &Message> {
         let ms = |at| Instant(0) + Span::from_millis(at);
         self.messages.iter().filter(move |message| {
@@ -121,7 +123,7 @@ impl Watch {
     }
 }
 
-impl Observer for Watch {
+impl Observer for MessageLog {
     fn on(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match *event {
             Event::Sent {
@@ -142,20 +144,20 @@ impl Observer for Watch {
                 from: Endpoint::Node(from),
                 to: Endpoint::Node(to),
                 bytes,
-            } => self.came(stamp, from, to, bytes),
+            } => self.delivered(stamp, from, to, bytes),
             Event::Killed(node) | Event::PowerLost(node) => self.deaths.push((stamp, node)),
             Event::Ready(node) => {
                 let boots = self.boots.entry(node).or_default();
                 *boots += 1;
                 if *boots > 1 {
-                    self.happened.push((stamp, Until::Rejoined, node));
+                    self.triggers.push((stamp, Until::Rejoined, node));
                 }
             }
             Event::Fault {
                 kind: "ends",
                 detail,
             } if detail.to_string().starts_with("slow-link") => {
-                self.happened.push((stamp, Until::Healed, Node(4)));
+                self.triggers.push((stamp, Until::Healed, Node(4)));
             }
             _ => {}
         }
@@ -163,7 +165,13 @@ impl Observer for Watch {
     }
 }
 
-fn aimed(from: Who, to: Who, kinds: &[&str], nth: Option<u32>, fault: MessageFault) -> Fault {
+fn message_fault(
+    from: Who,
+    to: Who,
+    kinds: &[&str],
+    nth: Option<u32>,
+    fault: MessageFault,
+) -> Fault {
     let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
     Fault::Messages {
         aim: Aim {
@@ -176,8 +184,8 @@ fn aimed(from: Who, to: Who, kinds: &[&str], nth: Option<u32>, fault: MessageFau
     }
 }
 
-/// The world of these faults at the end of its fault phase, with so many replicas.
-fn chaos(replicas: u8, seed: u64, faults: &[(u64, u64, Fault)]) -> World<Watch> {
+/// Runs the fault phase of a plan with these faults, and returns the world.
+fn fault_phase(replicas: u8, seed: u64, faults: &[(u64, u64, Fault)]) -> World<MessageLog> {
     let mut plan = testing::with(faults);
     plan.seed = seed;
     plan.cluster.replicas = replicas;
@@ -187,12 +195,12 @@ fn chaos(replicas: u8, seed: u64, faults: &[(u64, u64, Fault)]) -> World<Watch> 
     let setup = RunSpec::new(plan.clone()).setup();
     let choices = Box::new(Seeded::new(seed));
     let plan = Arc::new(plan);
-    let mut world = World::new(plan.clone(), &Synod, setup, choices, Watch::default());
+    let mut world = World::new(plan.clone(), &Synod, setup, choices, MessageLog::default());
     world.run_until(plan.heal.at);
     world
 }
 
-/// Faults that change every message that they mean, and what they are counted as.
+/// Returns each kind of message fault with probability 1, and its counter.
 fn all_faults() -> [(MessageFault, Effect); 5] {
     let later = Span::from_millis(30);
     [
@@ -211,42 +219,44 @@ fn all_faults() -> [(MessageFault, Effect); 5] {
 }
 
 #[test]
-fn the_one_that_is_meant_is_hit_and_no_other() {
+fn fault_on_the_nth_message_affects_only_that_message() {
     for (fault, effect) in all_faults() {
-        let aim = aimed(Who::All, Who::Leader, &["accepted"], Some(3), fault);
-        let world = chaos(3, 1, &[(600, 400, aim.clone())]);
-        let watch = world.observer();
-        let meant = watch.of(&["accepted"], 600, 1000).nth(2).expect("a third");
-        let hit = watch.of(&["accepted", "accept", "heartbeat"], 0, 2000);
-        let hit = hit.filter(|message| !message.is_well());
+        let aim = message_fault(Who::All, Who::Leader, &["accepted"], Some(3), fault);
+        let world = fault_phase(3, 1, &[(600, 400, aim.clone())]);
+        let log = world.observer();
+        let selected = log
+            .of(&["accepted"], 600, 1000)
+            .nth(2)
+            .expect("three accepts are sent");
+        let hit = log.of(&["accepted", "accept", "heartbeat"], 0, 2000);
+        let hit = hit.filter(|message| !message.is_unaffected());
         let hit: Vec<_> = hit.map(|message| message.sent.number).collect();
-        assert_eq!(hit, [meant.sent.number], "{aim:?}");
+        assert_eq!(hit, [selected.sent.number], "{aim:?}");
         assert_eq!(world.effects(effect), 1, "{aim:?}");
     }
 }
 
 #[test]
-fn all_that_are_meant_are_hit_and_no_other() {
+fn fault_affects_exactly_the_matching_messages() {
     let kinds = ["heartbeat", "accept"];
     for (fault, effect) in all_faults() {
-        let aim = aimed(Who::Leader, Who::All, &kinds, None, fault);
-        let world = chaos(3, 1, &[(600, 40, aim.clone())]);
-        let watch = world.observer();
-        let meant = watch.of(&kinds, 600, 640);
-        let meant: Vec<_> = meant.map(|message| message.sent.number).collect();
-        let hit = watch
-            .messages
-            .iter()
-            .filter(|message| message.sent.time < Instant(2_000_000_000) && !message.is_well());
+        let aim = message_fault(Who::Leader, Who::All, &kinds, None, fault);
+        let world = fault_phase(3, 1, &[(600, 40, aim.clone())]);
+        let log = world.observer();
+        let selected = log.of(&kinds, 600, 640);
+        let selected: Vec<_> = selected.map(|message| message.sent.number).collect();
+        let hit = log.messages.iter().filter(|message| {
+            message.sent.time < Instant(2_000_000_000) && !message.is_unaffected()
+        });
         let hit: Vec<_> = hit.map(|message| message.sent.number).collect();
-        assert!(meant.len() > 1, "{aim:?}");
-        assert_eq!(hit, meant, "{aim:?}");
-        assert_eq!(world.effects(effect), meant.len() as u64, "{aim:?}");
+        assert!(selected.len() > 1, "{aim:?}");
+        assert_eq!(hit, selected, "{aim:?}");
+        assert_eq!(world.effects(effect), selected.len() as u64, "{aim:?}");
     }
 }
 
 #[test]
-fn what_is_kept_back_comes_when_what_it_waits_for_has_happened() {
+fn held_back_message_is_delivered_when_its_trigger_fires() {
     const KINDS: [&str; 2] = ["promise", "accepted"];
     let (second, end) = (Node(1), 4500);
     let kill = |who| Fault::Kill {
@@ -257,7 +267,7 @@ fn what_is_kept_back_comes_when_what_it_waits_for_has_happened() {
         let mut waited = 0;
         for seed in 0..4 {
             let from = Who::Nodes(vec![second]);
-            let aim = aimed(
+            let aim = message_fault(
                 from.clone(),
                 Who::All,
                 &KINDS,
@@ -276,63 +286,65 @@ fn what_is_kept_back_comes_when_what_it_waits_for_has_happened() {
                 };
                 faults.extend([800, 1700, 2600].map(|at| (at, 500, slow.clone())));
             }
-            let world = chaos(5, seed, &faults);
-            let watch = world.observer();
+            let world = fault_phase(5, seed, &faults);
+            let log = world.observer();
             let mut last = BTreeMap::new();
-            for message in watch.of(&KINDS, 300, end).filter(|one| one.from == second) {
-                let [came] = message.came[..] else {
+            for message in log.of(&KINDS, 300, end).filter(|one| one.from == second) {
+                let [delivered] = message.delivered[..] else {
                     continue;
                 };
-                let meant = |what: Until, who: Node| match what {
-                    Until::Rejoined => who == message.from,
-                    Until::Campaigned | Until::Elected => who == message.to,
+                let releases = |trigger: Until, node: Node| match trigger {
+                    Until::Rejoined => node == message.from,
+                    Until::Campaigned | Until::Elected => node == message.to,
                     Until::LeaderChanged | Until::Healed | Until::End => true,
                 };
-                let mut after = watch.happened.iter().filter(|(stamp, what, who)| {
-                    what == until && stamp.number > message.sent.number && meant(*what, *who)
+                let mut after = log.triggers.iter().filter(|(stamp, trigger, node)| {
+                    trigger == until
+                        && stamp.number > message.sent.number
+                        && releases(*trigger, *node)
                 });
                 let end = Instant(0) + Span::from_millis(end);
                 let next = after.next().map_or(end, |(stamp, ..)| stamp.time.min(end));
                 let due = message.sent.time + LATENCY;
-                assert_eq!(came.time, next.max(due), "until {name}: {message:?}");
+                assert_eq!(delivered.time, next.max(due), "until {name}: {message:?}");
                 if next > due {
                     waited += u64::from(next < end || *until == Until::End);
-                    let before = last.insert(came.time, came.number);
+                    let before = last.insert(delivered.time, delivered.number);
                     assert!(
-                        before < Some(came.number),
-                        "in the order of sending: {message:?}"
+                        before < Some(delivered.number),
+                        "released out of send order: {message:?}"
                     );
                 }
             }
             assert!(world.effects(Effect::HoldBack) > 0);
         }
-        assert!(waited > 0, "nothing waited until {name}");
+        assert!(waited > 0, "no message waited until {name}");
     }
 }
 
 #[test]
-fn what_two_faults_keep_back_waits_for_both() {
+fn message_held_by_two_faults_waits_for_both() {
     let (from, fault) = (
         Who::Nodes(vec![Node(1)]),
         MessageFault::HoldBack(Until::End),
     );
-    let aim = aimed(from, Who::All, &["accepted"], None, fault);
+    let aim = message_fault(from, Who::All, &["accepted"], None, fault);
     for [first, second] in [[200, 400], [400, 200]] {
-        let world = chaos(
+        let world = fault_phase(
             3,
             1,
             &[(600, first, aim.clone()), (600, second, aim.clone())],
         );
         let sent = world.observer().of(&["accepted"], 601, 790);
-        let came = sent
+        let delivered = sent
             .filter(|one| one.from == Node(1))
-            .flat_map(|one| &one.came);
-        let times: BTreeSet<_> = came.map(|stamp| stamp.time).collect();
+            .flat_map(|one| &one.delivered);
+        let times: BTreeSet<_> = delivered.map(|stamp| stamp.time).collect();
         assert_eq!(times, [Instant(0) + Span::from_secs(1)].into());
     }
 }
 
-/// The second of three replicas against the others.
+/// Returns a partition that isolates `r2` in a cluster of three.
 fn second_alone() -> Fault {
     let sides = [&[1][..], &[0, 2]].map(|nodes| Side {
         replicas: vec![Who::Nodes(nodes.iter().copied().map(Node).collect())],
@@ -342,41 +354,45 @@ fn second_alone() -> Fault {
 }
 
 #[test]
-fn what_is_late_by_a_fault_comes_though_its_link_is_cut_meanwhile() {
+fn delayed_message_is_delivered_across_a_later_partition() {
     let second = || Who::Nodes(vec![Node(1)]);
     let cut = second_alone();
     for (fault, wait) in [
         (MessageFault::HoldBack(Until::End), 400),
         (MessageFault::Delay(Span::from_millis(200)), 200),
     ] {
-        let aim = aimed(second(), Who::All, &["accepted"], None, fault);
-        let world = chaos(3, 1, &[(600, 400, aim), (700, 800, cut.clone())]);
-        let watch = world.observer();
+        let aim = message_fault(second(), Who::All, &["accepted"], None, fault);
+        let world = fault_phase(3, 1, &[(600, 400, aim), (700, 800, cut.clone())]);
+        let log = world.observer();
         let of_second = |from, to| {
-            let votes = watch.of(&["accepted"], from, to);
+            let votes = log.of(&["accepted"], from, to);
             votes.filter(|vote| vote.from == Node(1))
         };
         let latest = |vote: &Message| vote.sent.time + LATENCY + Span::from_millis(wait);
         assert!(of_second(600, 700).count() > 0);
         for vote in of_second(600, 700) {
-            let came = vote.came.first().expect("before the cut it was sent").time;
+            let delivered = vote
+                .delivered
+                .first()
+                .expect("the message was sent before the partition")
+                .time;
             assert!(
-                came > Instant(700_000_000) && came <= latest(vote),
+                delivered > Instant(700_000_000) && delivered <= latest(vote),
                 "{vote:?}"
             );
         }
-        assert!(of_second(700, 1500).all(|vote| vote.came.is_empty()));
+        assert!(of_second(700, 1500).all(|vote| vote.delivered.is_empty()));
     }
 }
 
 #[test]
-fn who_acknowledged_the_newest_votes_is_hit_and_who_lags() {
+fn acknowledgers_laggards_and_leader_partition_the_cluster() {
     let fifth = Node(4);
     let all: Vec<Node> = (0..5).map(Node).collect();
     let mut seen = 0;
     for seed in 0..6 {
         let deaths = |who: Who| {
-            let lags = aimed(
+            let lags = message_fault(
                 Who::All,
                 Who::Nodes(vec![fifth]),
                 &["accept", "catch-up-reply"],
@@ -387,16 +403,16 @@ fn who_acknowledged_the_newest_votes_is_hit_and_who_lags() {
                 who,
                 boundary: Boundary::Now,
             };
-            let world = chaos(5, seed, &[(300, 2000, lags), (1500, 300, kill)]);
+            let world = fault_phase(5, seed, &[(300, 2000, lags), (1500, 300, kill)]);
             let led = world.observer().latest.map(|(_, node)| node);
             let deaths = world.observer().deaths.iter().map(|(_, node)| *node);
             (led, deaths.collect::<Vec<_>>())
         };
         let (_, acknowledgers) = deaths(Who::Acknowledgers(all.clone()));
         let (_, laggards) = deaths(Who::Laggards(all.clone()));
-        let (leader, nobody) = deaths(Who::Nodes(Vec::new()));
-        let leader = leader.expect("somebody leads");
-        assert_eq!(nobody, []);
+        let (leader, no_deaths) = deaths(Who::Nodes(Vec::new()));
+        let leader = leader.expect("a leader is elected");
+        assert_eq!(no_deaths, []);
         if leader == fifth {
             continue;
         }
@@ -405,43 +421,40 @@ fn who_acknowledged_the_newest_votes_is_hit_and_who_lags() {
         assert!(laggards.contains(&fifth), "{laggards:?}");
         let mut parts = [acknowledgers, laggards, vec![leader]].concat();
         parts.sort_unstable();
-        assert_eq!(parts, all, "each is in one part");
+        assert_eq!(parts, all, "each replica is in exactly one group");
     }
     assert!(seen > 0);
 }
 
 #[test]
-fn a_process_dies_before_the_message_that_is_meant_leaves() {
+fn process_is_killed_just_before_the_selected_send() {
     let second = Node(1);
     for kinds in [&["accepted"][..], &["promise", "heartbeat-reply"], &[]] {
-        let quiet = chaos(3, 2, &[]);
-        let meant = |message: &&Message| {
-            let meant = kinds.is_empty() || kinds.contains(&message.kind);
-            message.from == second && meant && message.sent.time > Instant(600_000_000)
+        let quiet = fault_phase(3, 2, &[]);
+        let selected = |message: &&Message| {
+            let selected = kinds.is_empty() || kinds.contains(&message.kind);
+            message.from == second && selected && message.sent.time > Instant(600_000_000)
         };
-        let before = |watch: &Watch, end: u64| -> Vec<_> {
-            let sent = watch
-                .messages
-                .iter()
-                .take_while(|one| one.sent.number < end);
+        let before = |log: &MessageLog, end: u64| -> Vec<_> {
+            let sent = log.messages.iter().take_while(|one| one.sent.number < end);
             sent.map(|one| (one.sent.time, one.from, one.to, one.kind))
                 .collect()
         };
-        let last = quiet.observer().messages.iter().find(meant);
-        let last = last.expect("it is sent without a fault").sent;
+        let last = quiet.observer().messages.iter().find(selected);
+        let last = last.expect("the fault-free run sends the message").sent;
         let kinds = kinds.iter().map(|kind| (*kind).to_owned()).collect();
         let fault = Fault::Kill {
             who: Who::Nodes(vec![second]),
             boundary: Boundary::Before(Moment::Send(kinds)),
         };
-        let world = chaos(3, 2, &[(600, 400, fault)]);
-        let watch = world.observer();
-        let [(death, who)] = watch.deaths[..] else {
-            panic!("{:?}", watch.deaths);
+        let world = fault_phase(3, 2, &[(600, 400, fault)]);
+        let log = world.observer();
+        let [(death, victim)] = log.deaths[..] else {
+            panic!("{:?}", log.deaths);
         };
-        assert_eq!((death.time, who), (last.time, second));
+        assert_eq!((death.time, victim), (last.time, second));
         assert_eq!(
-            before(watch, death.number),
+            before(log, death.number),
             before(quiet.observer(), last.number)
         );
         assert_eq!(world.effects(Effect::DiedAtMoment), 1);
@@ -456,15 +469,15 @@ fn a_process_dies_between_a_write_and_its_sync() {
             keep: Keep::Nothing,
             boundary: Boundary::Before(Moment::Sync(file.to_owned())),
         };
-        let world = chaos(3, 2, &[(600, 400, fault)]);
-        let happened = [Effect::DiedAtMoment, Effect::PowerLoss, Effect::LostSectors];
-        let happened = happened.map(|effect| world.effects(effect) > 0);
-        assert_eq!(happened, [dies; 3], "{file:?}");
+        let world = fault_phase(3, 2, &[(600, 400, fault)]);
+        let occurred = [Effect::DiedAtMoment, Effect::PowerLoss, Effect::LostSectors];
+        let occurred = occurred.map(|effect| world.effects(effect) > 0);
+        assert_eq!(occurred, [dies; 3], "{file:?}");
     }
 }
 
 #[test]
-fn the_network_is_cut_just_before_the_message_that_is_meant_leaves() {
+fn link_fault_starts_just_before_the_selected_send() {
     let second = Node(1);
     let ms = |at| Instant(0) + Span::from_millis(at);
     let clog = Fault::Links {
@@ -476,13 +489,19 @@ fn the_network_is_cut_just_before_the_message_that_is_meant_leaves() {
         let before = |kind: &str| {
             let moment = Moment::Send(vec![kind.to_owned()]);
             let fault = Fault::Before(moment, Box::new(fault.clone()));
-            chaos(3, 2, &[(600, 400, fault)])
+            fault_phase(3, 2, &[(600, 400, fault)])
         };
-        let quiet = chaos(3, 2, &[]);
+        let quiet = fault_phase(3, 2, &[]);
         let mut votes = quiet.observer().of(&["accepted"], 600, 1000);
         let vote = votes.find(|vote| vote.from == second);
-        let vote = vote.expect("it is sent without a fault").sent.time;
-        assert!(vote > ms(600) + LATENCY, "it does not vote at once");
+        let vote = vote
+            .expect("the fault-free run sends the message")
+            .sent
+            .time;
+        assert!(
+            vote > ms(600) + LATENCY,
+            "the accept must come well after the fault is armed"
+        );
 
         let world = before("accepted");
         let sent = world.observer().messages.iter();
@@ -492,18 +511,25 @@ fn the_network_is_cut_just_before_the_message_that_is_meant_leaves() {
         for message in sent {
             let arrives = message.sent.time + LATENCY;
             if arrives < vote || message.sent.time > ms(1000) {
-                assert!(message.is_well(), "{effect:?} before its time: {message:?}");
+                assert!(
+                    message.is_unaffected(),
+                    "{effect:?} outside its interval: {message:?}"
+                );
             } else if arrives > vote && message.sent.time < ms(1000) {
-                assert!(!message.is_well(), "no {effect:?}: {message:?}");
+                assert!(!message.is_unaffected(), "no {effect:?}: {message:?}");
             }
         }
         assert!(world.effects(effect) > 0);
-        assert_eq!(before("snapshot-part").effects(effect), 0, "it never comes");
+        assert_eq!(
+            before("snapshot-part").effects(effect),
+            0,
+            "the trigger never fires"
+        );
     }
 }
 
-/// Everybody who comes to this moment dies there.
-fn deadly(moment: Moment) -> Fault {
+/// Returns a fault that kills each replica that reaches this trigger.
+fn kill_at(moment: Moment) -> Fault {
     Fault::Kill {
         who: Who::All,
         boundary: Boundary::Before(moment),
@@ -511,10 +537,10 @@ fn deadly(moment: Moment) -> Fault {
 }
 
 #[test]
-fn who_would_send_the_vote_that_makes_a_quorum_dies_first() {
-    let reader = Synod.reader().expect("it has one");
+fn replica_is_killed_before_the_accept_that_completes_a_quorum() {
+    let reader = Synod.reader().expect("the engine has a reader");
     for seed in 0..3 {
-        let quiet = chaos(5, seed, &[]);
+        let quiet = fault_phase(5, seed, &[]);
         let mut voters: BTreeMap<_, BTreeSet<u8>> = BTreeMap::new();
         let mut completes = |message: &&Message| {
             let Claim::Votes(ballot, slots) = reader.claim(&message.bytes) else {
@@ -529,10 +555,10 @@ fn who_would_send_the_vote_that_makes_a_quorum_dies_first() {
             completed.count() > 0 && message.sent.time > Instant(600_000_000)
         };
         let vote = quiet.observer().messages.iter().find(&mut completes);
-        let vote = vote.expect("something is chosen");
-        let world = chaos(5, seed, &[(600, 400, deadly(Moment::CompletesQuorum))]);
-        let (death, who) = world.observer().deaths[0];
-        assert_eq!((death.time, who), (vote.sent.time, vote.from));
+        let vote = vote.expect("a value is chosen");
+        let world = fault_phase(5, seed, &[(600, 400, kill_at(Moment::CompletesQuorum))]);
+        let (death, victim) = world.observer().deaths[0];
+        assert_eq!((death.time, victim), (vote.sent.time, vote.from));
     }
 }
 
@@ -544,20 +570,20 @@ fn a_new_leader_dies_before_its_first_acknowledgement() {
     };
     let kill = (600, 4000, kill);
     for seed in 0..3 {
-        let quiet = chaos(3, seed, std::slice::from_ref(&kill));
-        let watch = quiet.observer();
-        let old = watch.deaths[0].0;
-        let is_change = |(at, what, _): &&(Stamp, Until, Node)| {
-            *what == Until::LeaderChanged && at.number > old.number
+        let quiet = fault_phase(3, seed, std::slice::from_ref(&kill));
+        let log = quiet.observer();
+        let old = log.deaths[0].0;
+        let is_change = |(at, trigger, _): &&(Stamp, Until, Node)| {
+            *trigger == Until::LeaderChanged && at.number > old.number
         };
-        let change = watch.happened.iter().find(is_change);
-        let (change, _, leader) = *change.expect("another leads");
-        let mut later = watch.acknowledged.iter();
-        let first = later.find(|(at, who)| at.number > change.number && *who == leader);
-        let first = first.expect("it serves clients").0;
-        let deadly = (610, 3900, deadly(Moment::FirstAck));
-        let world = chaos(3, seed, &[kill.clone(), deadly]);
-        let (death, who) = world.observer().deaths[1];
-        assert_eq!((death.time, who), (first.time, leader));
+        let change = log.triggers.iter().find(is_change);
+        let (change, _, leader) = *change.expect("a new leader is elected");
+        let mut later = log.acknowledged.iter();
+        let first = later.find(|(at, node)| at.number > change.number && *node == leader);
+        let first = first.expect("the new leader serves clients").0;
+        let at_first_ack = (610, 3900, kill_at(Moment::FirstAck));
+        let world = fault_phase(3, seed, &[kill.clone(), at_first_ack]);
+        let (death, victim) = world.observer().deaths[1];
+        assert_eq!((death.time, victim), (first.time, leader));
     }
 }
