@@ -1,8 +1,9 @@
-//! Tells a panic of the harness from a panic of the system under test.
+//! Distinguishes a panic of the harness from a panic of the system under test.
 
 /// One file from the `src` folder of each harness crate that runs during a simulation.
 ///
-/// The compiler spells all paths of a crate alike, whether it is in a workspace, a git checkout or a registry.
+/// The compiler gives all paths of a crate the same prefix, whether the crate is in a workspace, a
+/// git checkout or a registry.
 const HARNESS_FILES: [&str; 5] = [
     file!(),
     synod_check::ROOT_FILE,
@@ -11,8 +12,8 @@ const HARNESS_FILES: [&str; 5] = [
     synod_scenario::ROOT_FILE,
 ];
 
-/// Whether a panic location, written with forward slashes, is in the harness. Adapters and the adapter kit count as
-/// the system under test.
+/// Whether a panic location, written with forward slashes, is in the harness. Adapters and the
+/// adapter kit count as the system under test.
 #[must_use]
 pub fn is_own(place: &str) -> bool {
     HARNESS_FILES

@@ -1,4 +1,4 @@
-//! Every name that a scenario may use, from the one place that defines it.
+//! Collects the names that a scenario may refer to, each from the module that defines it.
 
 use synod_adapter::catalog::{self, default_subject};
 use synod_adapter::process::Subject;
@@ -13,8 +13,8 @@ use synod_scenario::names::{Names, SubjectNames};
 use crate::run::checks;
 use crate::world::tally::Milestone;
 
-/// What runs end by that is no check of theirs, those that say nothing apart. A class of failures
-/// that is its own check is not here.
+/// Values of a record's `check` field that do not name a check. The list omits inconclusive
+/// reasons, and verdicts whose name doubles as the check name.
 const ENDINGS: [&str; 7] = [
     CRASH,
     DETERMINISM,
@@ -25,7 +25,7 @@ const ENDINGS: [&str; 7] = [
     PORT,
 ];
 
-/// The names that this build knows.
+/// Returns the milestones, checks, systems under test and files that this build knows.
 #[must_use]
 pub fn names() -> Names {
     let classes = Verdict::ALL.into_iter().filter(|class| class.is_failure());
@@ -58,7 +58,7 @@ fn subject(subject: &dyn Subject) -> SubjectNames {
     }
 }
 
-/// The engine that the built-in scenarios are written for.
+/// Returns the engine that the built-in scenarios are written for.
 #[must_use]
 pub fn library_subject() -> Option<&'static dyn Subject> {
     catalog::find(synod_scenario::embedded::subject()?)

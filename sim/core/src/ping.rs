@@ -1,5 +1,4 @@
-//! Hosts that do nothing but ping each other: the workload under which the kernel itself is
-//! measured. It is in no catalog.
+//! A trivial system under test for benchmarking the simulator itself. It is not in the catalog.
 
 use std::sync::Arc;
 
@@ -11,8 +10,10 @@ use synod_adapter::process::{
 use synod_linearizability::history::operation::Call;
 use synod_port::files::{Bytes, FileName};
 
-/// The subject: every host keeps one ping under way to every other one, and pings again when all
-/// has been silent for a heartbeat.
+/// A system under test whose replicas only ping each other.
+///
+/// Each replica keeps one ping in flight to every peer, and starts again after one heartbeat
+/// interval without input.
 #[derive(Clone, Copy, Debug)]
 pub struct Ping;
 
@@ -20,7 +21,7 @@ pub struct Ping;
 struct Host {
     node: Node,
     replicas: u8,
-    patience: u64,
+    retry_interval: u64,
     deadline: u64,
     count: u64,
 }
@@ -52,7 +53,7 @@ impl Process for Host {
             },
             _ => {}
         }
-        self.deadline = now.mono + self.patience;
+        self.deadline = now.mono + self.retry_interval;
     }
 
     fn deadline(&self) -> Option<u64> {
@@ -79,7 +80,7 @@ impl Subject for Ping {
         Box::new(Host {
             node,
             replicas: setup.replicas,
-            patience: setup.knobs.heartbeat.0,
+            retry_interval: setup.knobs.heartbeat.0,
             deadline: 0,
             count: 0,
         })
@@ -98,7 +99,7 @@ impl Subject for Ping {
     }
 }
 
-/// Nobody asks anything.
+/// A client codec that sends empty requests and decodes no replies.
 pub(crate) struct Silent;
 
 impl Dialect for Silent {

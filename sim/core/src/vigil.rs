@@ -1,43 +1,46 @@
-//! Which step is being taken, for whoever waits for its end outside of the run: a step that never
-//! ends can be named, and so can one in which the process dies, if each is told before it is taken. To make a process
-//! and to ask for its deadline count as steps.
+//! Publishes the engine step that is running, so that a watchdog thread can name a step that hangs.
 //!
-//! There is one run at a time in a worker. Where there are several, as in tests, nobody asks.
+//! Steps can also be logged to standard error before they start, so that a parent process can name
+//! the step in which a worker died. Creating a replica's process and asking for its deadline count
+//! as steps.
+//!
+//! The state is global because a worker executes one run at a time. Tests execute runs
+//! concurrently, but do not read the state.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use synod_adapter::ids::Node;
 
-/// The number of the step that is being taken, and 0 between two; its replica in the lowest byte.
+/// The running step's number, shifted left by 8 bits, plus its replica. Zero between steps.
 static STEP: AtomicU64 = AtomicU64::new(0);
-/// Steps so far.
+/// The number of steps that this OS process has started.
 static STEPS: AtomicU64 = AtomicU64::new(0);
-/// The event of the story that the step follows.
+/// The number that the next trace event had when the running step started.
 static EVENT: AtomicU64 = AtomicU64::new(0);
 
-/// Whether each step is told on standard error.
+/// Whether each step is logged to standard error.
 static TELLS: AtomicBool = AtomicBool::new(false);
 
-/// How a line begins that tells a step.
+/// The prefix of a line that logs a step.
 pub const STEP_OF: &str = "synod-worker step of ";
 
-/// From now on each step is told on standard error before it is taken, or is not.
-pub fn tell_steps(tells: bool) {
-    TELLS.store(tells, Ordering::Relaxed);
+/// Sets whether each step is logged to standard error before it starts.
+pub fn tell_steps(enabled: bool) {
+    TELLS.store(enabled, Ordering::Relaxed);
 }
 
-/// A step.
+/// One call into the system under test.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Step {
-    /// Which, among all of this process.
+    /// The step's sequence number within this OS process, starting at 1.
     pub number: u64,
-    /// Whose.
+    /// The replica that takes the step.
     pub node: Node,
-    /// The number of the next event in the story.
+    /// The number of the next event in the event log.
     pub event: u64,
 }
 
-/// Is there for as long as a step is taken; a panic ends it as well.
+/// Marks a step as running until the guard is dropped, which also happens during a panic.
 #[derive(Debug)]
 pub struct Vigil;
 
@@ -48,7 +51,7 @@ impl Drop for Vigil {
     }
 }
 
-/// A step begins.
+/// Publishes a step of replica `node`. `event` is the number of the next event in the event log.
 #[inline]
 #[must_use]
 pub fn begins(node: u8, event: u64) -> Vigil {
@@ -62,7 +65,7 @@ pub fn begins(node: u8, event: u64) -> Vigil {
     Vigil
 }
 
-/// The step that is being taken.
+/// Returns the running step, or `None` between steps.
 #[must_use]
 pub fn now() -> Option<Step> {
     let step = STEP.load(Ordering::Relaxed);
