@@ -230,38 +230,35 @@ mod tests {
         }
     }
 
-    /// Asserts that the audits detect `bug` if and only if the plan contains `fault`.
+    /// Asserts that the audits detect each of `bugs` if and only if the plan contains `fault`.
     #[track_caller]
-    fn needs(fault: Fault, bug: &str) {
-        let (_, failed) = audits(60, |seed| without_leader(3, seed), Some(bug));
-        assert_eq!(
-            failed, None,
-            "{bug}: an audit injected a fault that the plan lacks"
-        );
-        finds(100, possible(fault), &[bug]);
+    fn needs(fault: Fault, bugs: &[&str]) {
+        for bug in bugs {
+            let (_, failed) = audits(60, |seed| without_leader(3, seed), Some(bug));
+            assert_eq!(
+                failed, None,
+                "{bug}: an audit injected a fault that the plan lacks"
+            );
+        }
+        finds(100, possible(fault), bugs);
     }
 
-    fn rot() -> Fault {
-        Fault::BitRot {
+    #[test]
+    fn detects_a_promise_that_is_forgotten_or_stale_after_corruption() {
+        let rot = Fault::BitRot {
             who: Who::All,
             spots: Spots::anywhere(1).of("no such file"),
-        }
-    }
-
-    #[test]
-    fn detects_a_promise_forgotten_after_corruption() {
-        needs(rot(), "corrupt-promise-is-fresh-start");
-    }
-
-    #[test]
-    fn detects_a_promise_with_one_stale_copy() {
-        needs(rot(), "promise-raises-one-copy");
+        };
+        needs(
+            rot,
+            &["corrupt-promise-is-fresh-start", "promise-raises-one-copy"],
+        );
     }
 
     #[test]
     fn detects_a_promise_lost_with_the_disk() {
         let no_replica = Who::Nodes(Vec::new());
-        needs(Fault::DiskLoss(no_replica), "amnesiac-rejoins-as-voter");
+        needs(Fault::DiskLoss(no_replica), &["amnesiac-rejoins-as-voter"]);
     }
 
     #[test]
@@ -272,7 +269,7 @@ mod tests {
             plan
         };
         finds(300, plan, &[]);
-        // Only one run in several hundred has such an accept at the right time.
+        // Few runs have such an accept at the right time, so allow many seeds.
         let (fences, failed) = audits(3000, plan, Some("accept-does-not-raise-promise"));
         assert!(failed.is_some(), "the bug passed all {fences} audits");
     }

@@ -6,7 +6,7 @@
 //! values of the second. The tests compare raw random words, because the same word can select a
 //! different outcome when the candidates differ.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 
 use super::recording_choices::{Log, RecordingChoices};
 use synod_adapter::catalog;
@@ -22,11 +22,17 @@ use synod_scenario::mix::Mix;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
-use synod_scenario::plan::{Clock, Distribution, Plan, Verb};
+use synod_scenario::plan::{Clock, Distribution, Plan, Timed, Verb};
 
 use crate::glossary::names;
 use crate::run::RunSpec;
 use crate::world::world::World;
+
+/// The default suite. Loading it parses every built-in scenario, so the tests share one copy.
+static DEFAULT_SUITE: LazyLock<Mix> = LazyLock::new(|| {
+    let library = Library::open(None, &names()).expect("the library opens");
+    Mix::of(&library, &[]).expect("the default suite loads")
+});
 
 /// Maps a label to the stream that serves it. A non-identity map injects stream sharing.
 type StreamMap = fn(Label) -> Label;
@@ -89,10 +95,10 @@ fn without(plan: &Plan, part: Part) -> Plan {
     plan
 }
 
-/// Returns the default suite's plan for `seed`, with a fault phase of at most `seconds`.
-fn plan(mix: &Mix, seed: u64, seconds: u64) -> Plan {
-    let scenario = mix.scenario(seed).expect("the default suite is not empty");
-    cut_short(draw(scenario, seed), seconds)
+/// Returns the default suite's plan for `seed`.
+fn default_plan(seed: u64) -> Plan {
+    let scenario = DEFAULT_SUITE.scenario(seed);
+    draw(scenario.expect("the default suite is not empty"), seed)
 }
 
 /// Shortens the fault phase of `plan` to at most `seconds`.
@@ -142,11 +148,13 @@ const fn own_stream(label: Label) -> Label {
 /// Applies [`check_removals`] to the first `plans` plans of the default suite. Returns the number of
 /// parts removed.
 fn check_default_suite(plans: u64, stride: usize, seconds: u64) -> usize {
-    let library = Library::open(None, &names()).expect("the library opens");
-    let mix = Mix::of(&library, &[]).expect("the default suite loads");
     let mut removed = 0;
     for seed in 0..plans {
-        removed += check_removals(&plan(&mix, seed, seconds), seed as usize % stride, stride);
+        removed += check_removals(
+            &cut_short(default_plan(seed), seconds),
+            seed as usize % stride,
+            stride,
+        );
     }
     removed
 }
@@ -196,8 +204,9 @@ fn removing_a_targeted_fault_changes_no_other_decision() {
         "safety/votes-lost-by-kind",
         "safety/words-of-before-a-restart",
     ] {
+        let scenario = scenario(name);
         for seed in 0..4 {
-            let plan = cut_short(draw(&scenario(name), seed), 5);
+            let plan = cut_short(draw(&scenario, seed), 5);
             removed += check_removals(&plan, seed as usize % 2, 2);
         }
     }
@@ -232,25 +241,24 @@ fn shared_stream_is_detected() {
             label
         }
     }
-    let stream_of: [(&str, StreamMap); 8] = [
-        ("loss", |label| one_stream(label, Topic::Loss)),
-        ("boots", |label| per_node(label, Topic::Boot)),
-        ("kills", |label| per_node(label, Topic::KillKeep)),
-        ("power", |label| per_node(label, Topic::PowerKeep)),
-        ("deaths", |label| per_node(label, Topic::DeathInStep)),
-        ("link faults", |label| per_node(label, Topic::FaultLoss)),
-        ("retries", |label| one_stream(label, Topic::Retry)),
-        ("audits", |label| one_stream(label, Topic::Audit)),
+    // Each search starts at a seed that is known to detect the sharing.
+    let cases: [(&str, u64, StreamMap); 8] = [
+        ("loss", 4, |label| one_stream(label, Topic::Loss)),
+        ("boots", 0, |label| per_node(label, Topic::Boot)),
+        ("kills", 0, |label| per_node(label, Topic::KillKeep)),
+        ("power", 14, |label| per_node(label, Topic::PowerKeep)),
+        ("deaths", 0, |label| per_node(label, Topic::DeathInStep)),
+        ("link faults", 2, |label| per_node(label, Topic::FaultLoss)),
+        ("retries", 0, |label| one_stream(label, Topic::Retry)),
+        ("audits", 0, |label| one_stream(label, Topic::Audit)),
     ];
-    let library = Library::open(None, &names()).expect("the library opens");
-    let mix = Mix::of(&library, &[]).expect("the default suite loads");
     let loops = scenario("storage/crash-loop");
-    for (name, stream_of) in stream_of {
-        let noticed = (0..40).any(|seed| {
+    for (name, first_seed, stream_of) in cases {
+        let noticed = (first_seed..40).chain(0..first_seed).any(|seed| {
             let plan = if matches!(name, "kills" | "power" | "deaths") {
                 draw(&loops, seed)
             } else {
-                plan(&mix, seed, 8)
+                cut_short(default_plan(seed), 8)
             };
             let whole = decisions(&plan, stream_of);
             let parts = parts(&plan);
@@ -265,13 +273,8 @@ fn shared_stream_is_detected() {
 
 #[test]
 fn deleting_a_step_from_a_reproducer_changes_no_other_step() {
-    let library = Library::open(None, &names()).expect("the library opens");
-    let mix = Mix::of(&library, &[]).expect("the default suite loads");
     for seed in 0..60 {
-        let plan = draw(
-            mix.scenario(seed).expect("the default suite is not empty"),
-            seed,
-        );
+        let plan = default_plan(seed);
         let repro = Repro {
             scenario: plan.scenario.clone(),
             seed,
@@ -280,16 +283,38 @@ fn deleting_a_step_from_a_reproducer_changes_no_other_step() {
         let text = to_toml(&plan, &repro);
         let (head, steps) = text.split_once("\n[[step]]\n").unwrap_or((&text, ""));
         let steps: Vec<&str> = steps.split("\n[[step]]\n").collect();
-        for timed in &plan.nemesis {
-            let its = format!("number = {}\n", timed.number.0);
-            let rest = steps.iter().filter(|step| !step.starts_with(&its));
+        for deleted in separating_subsets(&plan.nemesis) {
+            let is_deleted = |step: &str| {
+                let number = step
+                    .lines()
+                    .next()
+                    .and_then(|line| line.strip_prefix("number = "));
+                let number = number.and_then(|number| number.parse().ok());
+                number.is_some_and(|number| deleted.contains(&FaultNumber(number)))
+            };
+            let rest = steps.iter().filter(|step| !is_deleted(step));
             let edited = rest.fold(head.to_owned(), |text, step| text + "\n[[step]]\n" + step);
             let scenario = parse("regressions/x", &edited, &[], &names())
                 .unwrap_or_else(|error| panic!("{error}\n{edited}"));
+            let remove = |plan, number: &FaultNumber| without(&plan, Part::Fault(*number));
             assert_eq!(
                 draw(&scenario, seed),
-                without(&plan, Part::Fault(timed.number))
+                deleted.iter().fold(plan.clone(), remove)
             );
         }
     }
+}
+
+/// Returns O(log n) subsets of `faults` such that, for any two faults A and B, some subset contains
+/// A but not B. Deleting each fault separately would take quadratic parsing time.
+fn separating_subsets(faults: &[Timed]) -> Vec<Vec<FaultNumber>> {
+    let bits = usize::BITS - faults.len().leading_zeros();
+    let subset = |bit: u32, value: usize| {
+        let indexed = faults.iter().enumerate();
+        let selected = indexed.filter(|(index, _)| index >> bit & 1 == value);
+        selected.map(|(_, timed)| timed.number).collect()
+    };
+    (0..bits)
+        .flat_map(|bit| [subset(bit, 0), subset(bit, 1)])
+        .collect()
 }
