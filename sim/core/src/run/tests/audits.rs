@@ -1,0 +1,239 @@
+//! Tests of the last-quorum audit.
+
+use super::broken_engine::{Broken, Defect};
+use super::*;
+
+/// Checks that every read contains all appends acknowledged before it began.
+#[derive(Clone, Default)]
+struct LostAppends {
+    /// The acknowledged appended values of each key.
+    acknowledged: BTreeMap<Text, Vec<Text>>,
+    /// For each process, its open call and the number of appends to the key acknowledged before it.
+    open: BTreeMap<u32, (Call, usize)>,
+    lost: Option<String>,
+}
+
+impl Observer for LostAppends {
+    fn on(&mut self, _: Stamp, event: &Event<'_>) -> ControlFlow<()> {
+        match event {
+            Event::Invoked { process, call, .. } => {
+                let known = self.acknowledged.get(&call.key).map_or(0, Vec::len);
+                self.open.insert(*process, ((*call).clone(), known));
+            }
+            Event::Returned {
+                process, outcome, ..
+            } => {
+                let (call, known) = self
+                    .open
+                    .remove(process)
+                    .expect("every return has an invocation");
+                match (&call.action, outcome) {
+                    (Action::Append(tag), Outcome::Ok { .. }) => self
+                        .acknowledged
+                        .entry(call.key)
+                        .or_default()
+                        .push(tag.clone()),
+                    (
+                        Action::Get,
+                        Outcome::Ok {
+                            result: Return::Value(value),
+                            ..
+                        },
+                    ) => {
+                        let value = String::from_utf8_lossy(value.as_deref().unwrap_or_default())
+                            .into_owned();
+                        let tags = self
+                            .acknowledged
+                            .get(&call.key)
+                            .map_or(&[][..], |tags| &tags[..known]);
+                        let missing = tags
+                            .iter()
+                            .map(|tag| String::from_utf8_lossy(tag))
+                            .find(|tag| !value.contains(&**tag));
+                        self.lost = missing.map(std::borrow::Cow::into_owned);
+                        if self.lost.is_some() {
+                            return ControlFlow::Break(());
+                        }
+                    }
+                    _ => {}
+                }
+            }
+            _ => {}
+        }
+        ControlFlow::Continue(())
+    }
+}
+
+impl Judge for LostAppends {
+    type Auditor = Self;
+
+    fn violation(&self) -> Option<Violation> {
+        self.lost.as_ref().map(|tag| Violation {
+            check: "lost-appends",
+            message: format!("{tag} is lost"),
+        })
+    }
+
+    fn auditor(&self, sent: &[Sent]) -> Self {
+        let mut auditor = self.clone();
+        for sent in sent {
+            let _ = auditor.on(sent.stamp, &sent.as_event());
+        }
+        auditor
+    }
+
+    fn close(&mut self, _: &[Node]) -> Closing {
+        self.violation().map_or(Closing::Passed, Closing::Failed)
+    }
+}
+
+fn appending(replicas: u8) -> Plan {
+    let mut plan = testing::plan(replicas);
+    plan.workload.mix = Mix {
+        get: 1,
+        append: 3,
+        ..Mix::default()
+    };
+    plan
+}
+
+#[test]
+fn audit_finds_a_write_held_by_only_one_replica() {
+    // The audit must start in the short interval in which an append is on only one disk.
+    let of = |seed| {
+        let plan = Plan {
+            seed,
+            ..appending(3)
+        };
+        run_judged(&spec(plan), &PrimaryCopy, LostAppends::default()).record
+    };
+    let record = (0..20)
+        .map(of)
+        .find(|record| record.verdict.name() != "pass")
+        .expect("one of twenty runs has such an audit");
+    assert_eq!(
+        (record.verdict.name(), record.check.as_deref()),
+        ("safety", Some("last-quorum-audit")),
+        "{:?}",
+        record.message
+    );
+    let message = record.message.expect("a failure has a message");
+    assert!(
+        message.contains("on its own returned a wrong result (lost-appends): p"),
+        "{message}"
+    );
+    // A single replica is its own quorum.
+    let record = run_judged(&spec(appending(1)), &PrimaryCopy, LostAppends::default()).record;
+    assert_eq!((record.verdict.name(), &record.message), ("pass", &None));
+    assert!(record.audits > 0);
+}
+
+/// A checker that is inconclusive in every audit, and returns `final_result` for the run itself.
+#[derive(Clone)]
+struct InconclusiveAudits {
+    final_result: Closing,
+}
+
+impl Observer for InconclusiveAudits {
+    fn on(&mut self, _: Stamp, _: &Event<'_>) -> ControlFlow<()> {
+        ControlFlow::Continue(())
+    }
+}
+
+impl Judge for InconclusiveAudits {
+    type Auditor = Self;
+
+    fn violation(&self) -> Option<Violation> {
+        None
+    }
+
+    fn auditor(&self, _: &[Sent]) -> Self {
+        Self {
+            final_result: Closing::Unknown {
+                check: "search",
+                message: "gave up".to_owned(),
+            },
+        }
+    }
+
+    fn close(&mut self, _: &[Node]) -> Closing {
+        self.final_result.clone()
+    }
+}
+
+#[test]
+fn inconclusive_audit_makes_the_run_inconclusive_unless_it_fails() {
+    let ends = |final_result| {
+        run_judged(
+            &spec(testing::plan(3)),
+            &Synod,
+            InconclusiveAudits { final_result },
+        )
+        .record
+    };
+    let inconclusive = ends(Closing::Passed);
+    assert_eq!(
+        (inconclusive.verdict.name(), inconclusive.check.as_deref()),
+        ("inconclusive", Some("last-quorum-audit"))
+    );
+    assert_eq!(
+        inconclusive.message.as_deref(),
+        Some(
+            "the results of the quorum r1, r2 after a power loss could not be verified \
+             (search): gave up"
+        )
+    );
+    assert!(
+        inconclusive.audits >= 3
+            && inconclusive.digest == run(&spec(testing::plan(3))).record.digest,
+        "the run must continue after an inconclusive audit"
+    );
+    let failed = ends(Closing::Failed(Violation {
+        check: "late",
+        message: String::new(),
+    }));
+    assert_eq!(
+        (failed.verdict.name(), failed.check.as_deref()),
+        ("safety", Some("late"))
+    );
+}
+
+#[test]
+fn violation_outside_an_audit_ends_the_run() {
+    let mut plan = appending(3);
+    // In some seeds, the checker finds the violation before any audit is sampled.
+    plan.nemesis = testing::with(&[(300, 2000, testing::cut(Cut::IsolateLeader))]).nemesis;
+    let checks: BTreeSet<String> = (0..20)
+        .filter_map(|seed| {
+            run_judged(
+                &spec(Plan {
+                    seed,
+                    ..plan.clone()
+                }),
+                &PrimaryCopy,
+                LostAppends::default(),
+            )
+            .record
+            .check
+        })
+        .collect();
+    assert!(checks.contains("lost-appends"), "{checks:?}");
+}
+
+#[test]
+fn an_audit_has_a_budget_of_events() {
+    static SPINS: Broken = Broken {
+        after: Span(1),
+        defect: Defect::Spin,
+    };
+    let found = verdict(testing::plan(3), &SPINS);
+    assert_eq!(
+        (found.0, &*found.1, &*found.2),
+        (
+            "inconclusive",
+            "last-quorum-audit",
+            "the audit of the quorum r1, r2 used up the run's event budget before it had read \
+             every key"
+        )
+    );
+}

@@ -1,0 +1,54 @@
+//! Tests that a sweep notices background network faults that have no effect.
+
+use super::*;
+
+#[test]
+fn network_that_skips_its_background_faults_makes_a_sweep_vacuous() {
+    use synod_reports::line::ResultLine;
+    use synod_reports::summary::{Cost, FLOOR_RUNS};
+    use synod_reports::tally::Tally;
+    use synod_scenario::choices::CERTAIN;
+
+    let vacuous = |skips_faults: bool| {
+        let spec = spec(testing::storm(3));
+        let mut run = Run::begin(&spec, &Synod, ());
+        if skips_faults {
+            run.world.ignore_weather();
+        }
+        run.whole();
+        let outcome = run.outcome(&spec);
+        assert_eq!(outcome.record.verdict.name(), "pass");
+        let mut line = ResultLine::new(outcome.record);
+        let network = &spec.plan.network;
+        for (fault, ppm) in [
+            ("network.corrupt", network.corrupt),
+            ("network.duplicate", network.duplicate),
+            ("network.loss", network.loss),
+        ] {
+            // A sweep expects a background fault if its rate predicts at least one occurrence.
+            assert!(
+                u64::from(ppm) * outcome.in_weather >= CERTAIN.into(),
+                "{fault}"
+            );
+            line.planned.push(fault.to_owned());
+        }
+        let mut tally = Tally::new();
+        for seed in 0..FLOOR_RUNS {
+            line.record.seed = seed;
+            tally.add(&line);
+        }
+        let vacuous = tally
+            .finish(&BTreeMap::new(), Cost::default(), false)
+            .vacuous;
+        vacuous
+            .into_iter()
+            .filter(|one| one.what == "fault")
+            .map(|one| one.name)
+            .collect::<Vec<_>>()
+    };
+    assert!(vacuous(false).is_empty());
+    assert_eq!(
+        vacuous(true),
+        ["network.corrupt", "network.duplicate", "network.loss"]
+    );
+}
