@@ -18,9 +18,9 @@ use synod_scenario::fault::Keep;
 use synod_scenario::plan::{Clock, Disk, Distribution, Network, Plan, Workload};
 
 use super::due::{Due, Port};
-use super::holders::Holders;
 use super::ledger::Owed;
-use super::node::{Machine, State};
+use super::machine::{Machine, State};
+use super::trackers::durability::Holders;
 use super::world::World;
 
 /// How an audit of one quorum ended.

@@ -6,7 +6,7 @@ use synod_adapter::time::Instant;
 use synod_linearizability::history::operation::Text;
 use synod_scenario::plan::{Expectation, Plan, Verb};
 
-use super::client::Finished;
+use super::clients::client::Finished;
 
 /// Which of a script's expectations are judged. The others are waited for as long, and then it goes on.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

@@ -20,28 +20,28 @@ use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
 use synod_scenario::fault::{Fault, Partition};
 use synod_scenario::plan::Plan;
 
-use super::active::Active;
 use super::bookmark::Script;
-use super::client::{Ask, Finished, Purpose};
 use super::clients::Clients;
+use super::clients::client::{Ask, Finished, Purpose};
+use super::clients::workload::Keys;
 use super::clock::Clock;
-use super::cut::Cut;
+use super::context::Stage;
+use super::crash_point::Cut;
 use super::disk::Disk;
 use super::due::{Due, Flight};
-use super::holders::Holders;
+use super::instrumentation::accepted_slots::Voted;
 use super::ledger::Ledger;
 use super::leftover::Leftovers;
+use super::machine::Machine;
+use super::nemesis::active::Active;
 use super::network::Network;
-use super::node::Machine;
+use super::network::connections::Sessions;
 use super::pledge::{Fence, Pledge};
-use super::roles::Roles;
-use super::sessions::Sessions;
-use super::stage::Stage;
 use super::tally::Milestone;
-use super::voted::Voted;
-use super::votes::Votes;
+use super::trackers::accepts::Votes;
+use super::trackers::durability::Holders;
+use super::trackers::leaders::Roles;
 use super::watch::Watch;
-use super::workload::Keys;
 
 /// A replica that stopped by its own will, or took a file for damaged, without a reason that the ledger knows.
 #[derive(Clone, PartialEq, Eq, Debug)]

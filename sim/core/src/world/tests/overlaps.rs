@@ -1,7 +1,7 @@
 //! Faults of one kind on one replica, at the same time.
 
 use super::*;
-use crate::world::node::State;
+use crate::world::machine::State;
 
 #[test]
 fn faults_of_a_kind_that_overlap_end_each_at_its_time() {

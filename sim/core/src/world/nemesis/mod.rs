@@ -1,0 +1,3 @@
+//! The faults that are in effect.
+
+pub(super) mod active;
