@@ -2,6 +2,7 @@
 
 mod as_a_test;
 mod audits;
+mod clock_bounds;
 mod command;
 mod commands;
 mod compatibility;

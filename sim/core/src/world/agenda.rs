@@ -1,12 +1,12 @@
-//! What is due when: keys of 128 bits in order, with the entries in a slab beside them.
+//! The priority queue of scheduled events.
 //!
-//! A key is (time, sequence, slot of the slab), so entries of one instant come out in the order in
-//! which they went in. Nothing is ever removed early: what is outdated by the time it is due is
-//! recognised by whoever handles it.
+//! The queue orders 128-bit keys, and keeps the entries in a slab. A key is (time, sequence number,
+//! slab index), so entries of the same instant come out in insertion order. Entries cannot be
+//! cancelled: the handler of an entry must recognise when it is obsolete.
 //!
-//! The keys that come next are sorted, up to a bound, and the others are in a 4-ary heap. Most
-//! entries go in a little before they come out, so most never see the heap, and to sort one in
-//! moves only the few that come before it.
+//! The earliest keys are in a short sorted vector, and the rest in a 4-ary heap. Most entries are
+//! due soon after their insertion, so they never enter the heap, and inserting them moves only the
+//! few keys that are due earlier.
 
 use synod_adapter::time::Instant;
 
@@ -14,15 +14,15 @@ const SLOT_BITS: u32 = 24;
 const SEQUENCE_BITS: u32 = 40;
 const ARITY: usize = 4;
 
-/// More keys than this are never kept sorted.
+/// The maximum length of the sorted vector.
 const SOON: usize = 128;
 
-/// Entries by time, then by order of arrival.
+/// A priority queue that orders entries by time, and then by insertion order.
 #[derive(Clone, Debug)]
 pub struct Agenda<T> {
-    /// The keys that come first, the first of all at the end.
+    /// The earliest keys, in descending order.
     soon: Vec<u128>,
-    /// The others.
+    /// All other keys. Each is greater than every key in `soon`.
     heap: Vec<u128>,
     slab: Vec<Option<T>>,
     free: Vec<u32>,
@@ -42,7 +42,11 @@ impl<T> Default for Agenda<T> {
 }
 
 impl<T> Agenda<T> {
-    /// Adds an entry. At most 2^24 entries wait at once, and at most 2^40 ever come.
+    /// Schedules `entry` for the time `at`.
+    ///
+    /// # Panics
+    ///
+    /// Panics with more than 2^24 entries at once, or after 2^40 entries in total.
     #[inline]
     pub fn push(&mut self, at: Instant, entry: T) {
         let slot = if let Some(slot) = self.free.pop() {
@@ -50,11 +54,11 @@ impl<T> Agenda<T> {
             slot
         } else {
             self.slab.push(Some(entry));
-            u32::try_from(self.slab.len() - 1).expect("fewer entries than fit in memory")
+            u32::try_from(self.slab.len() - 1).expect("slab indices fit in 32 bits")
         };
         assert!(
             slot >> SLOT_BITS == 0 && self.sequence >> SEQUENCE_BITS == 0,
-            "the agenda is full"
+            "the event queue is full"
         );
         let key =
             u128::from(at.0) << 64 | u128::from(self.sequence) << SLOT_BITS | u128::from(slot);
@@ -71,13 +75,13 @@ impl<T> Agenda<T> {
         }
     }
 
-    /// When the next entry is due.
+    /// Returns the time of the earliest entry.
     #[must_use]
     pub fn next_at(&self) -> Option<Instant> {
         self.soon.last().or(self.heap.first()).map(|key| time(*key))
     }
 
-    /// Takes the next entry.
+    /// Removes and returns the earliest entry, with its time.
     #[inline]
     pub fn pop(&mut self) -> Option<(Instant, T)> {
         if self.soon.is_empty() {
@@ -85,32 +89,33 @@ impl<T> Agenda<T> {
         }
         let key = self.soon.pop()?;
         let slot = slot(key);
-        self.free.push(u32::try_from(slot).expect("24 bits"));
+        self.free
+            .push(u32::try_from(slot).expect("a slab index has 24 bits"));
         let entry = self.slab[slot]
             .take()
-            .expect("a key's slot is filled until the key is taken");
+            .expect("every queued key has an entry in the slab");
         Some((time(key), entry))
     }
 
-    /// All that waits, and when it is due; in no order.
+    /// Returns all entries with their times, in no particular order.
     pub fn entries(&self) -> impl Iterator<Item = (Instant, &T)> {
         let keys = self.soon.iter().chain(&self.heap);
         keys.filter_map(|key| Some((time(*key), self.slab[slot(*key)].as_ref()?)))
     }
 
-    /// How many entries wait.
+    /// Returns the number of entries.
     #[must_use]
     pub fn len(&self) -> usize {
         self.soon.len() + self.heap.len()
     }
 
-    /// Whether nothing waits.
+    /// Returns whether the queue has no entries.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Sorts the first half of what fits, so that what is pushed next finds room there.
+    /// Moves keys from the heap until the sorted vector is half full, which leaves room for insertions.
     fn refill(&mut self) {
         while self.soon.len() < SOON / 2
             && let Some(key) = self.pop_heap()
@@ -144,7 +149,7 @@ impl<T> Agenda<T> {
         Some(key)
     }
 
-    /// Puts the first key where it belongs.
+    /// Moves the root of the heap down to its place.
     fn sink(&mut self) {
         let key = self.heap[0];
         let mut at = 0;
@@ -153,7 +158,7 @@ impl<T> Agenda<T> {
             let child = match self.heap.get(first..) {
                 None | Some([]) => break,
                 Some(&[a, b, c, d, ..]) => {
-                    // Without branches: which child is least is anybody's guess.
+                    // Branch-free, because the smallest child is unpredictable.
                     let (left, least_left) = if b < a { (1, b) } else { (0, a) };
                     let (right, least_right) = if d < c { (3, d) } else { (2, c) };
                     first
@@ -186,11 +191,11 @@ impl<T> Agenda<T> {
 }
 
 fn slot(key: u128) -> usize {
-    usize::try_from(key & ((1 << SLOT_BITS) - 1)).expect("24 bits")
+    usize::try_from(key & ((1 << SLOT_BITS) - 1)).expect("a slab index has 24 bits")
 }
 
 fn time(key: u128) -> Instant {
-    Instant(u64::try_from(key >> 64).expect("64 bits"))
+    Instant(u64::try_from(key >> 64).expect("a time has 64 bits"))
 }
 
 #[cfg(test)]
@@ -200,21 +205,21 @@ mod tests {
 
     proptest! {
         #[test]
-        fn entries_come_by_time_then_by_arrival(
+        fn entries_pop_by_time_then_by_insertion_order(
             script in proptest::collection::vec(proptest::option::weighted(0.7, 0u64..20), 0..600),
         ) {
-            let mut agenda = Agenda::default();
+            let mut queue = Agenda::default();
             let mut model: Vec<(u64, usize)> = Vec::new();
             for (number, action) in script.into_iter().enumerate() {
                 if let Some(at) = action {
-                    agenda.push(Instant(at), number);
+                    queue.push(Instant(at), number);
                     model.push((at, number));
                 } else {
                     model.sort_unstable();
                     let expected = (!model.is_empty()).then(|| model.remove(0));
-                    prop_assert_eq!(agenda.pop().map(|(at, entry)| (at.0, entry)), expected);
+                    prop_assert_eq!(queue.pop().map(|(at, entry)| (at.0, entry)), expected);
                 }
-                prop_assert_eq!(agenda.len(), model.len());
+                prop_assert_eq!(queue.len(), model.len());
             }
         }
     }

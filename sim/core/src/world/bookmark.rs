@@ -1,27 +1,38 @@
-//! Where the script is: the step that is next or under way, and what has been heard for it.
+//! Progress through a scenario's script, and the choice of the expectations that are enforced.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Facts, Subject};
-use synod_adapter::time::Instant;
-use synod_linearizability::history::operation::Text;
-use synod_scenario::plan::{Expectation, Plan, Verb};
+use synod_adapter::time::{Instant, Span};
+use synod_check::checkers::jury::EXPECTATION;
+use synod_check::trace::event::Outcome;
+use synod_check::verdict::Failure;
+use synod_linearizability::history::operation::{Return, Text};
+use synod_reports::record::Verdict;
+use synod_scenario::plan::{Expectation, Expected, Plan, Verb, When};
 
-use super::clients::client::Finished;
+use super::clients::client::{Finished, Purpose};
+use super::context::Context;
+use super::due::Due;
+use super::script_messages;
 
-/// Which of a script's expectations are judged. The others are waited for as long, and then it goes on.
+/// The pause between two reads of a key whose value a step expects.
+const READ_AGAIN: Span = Span::from_millis(20);
+
+/// The expectations of a script that can fail the run. The script waits for any other expectation
+/// just as long, and then continues.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Expecting {
-    /// Each one.
+    /// All expectations.
     #[default]
     All,
-    /// Those of what clients are answered.
+    /// Only expectations about the responses to clients.
     Answers,
-    /// None.
+    /// No expectation.
     Nothing,
 }
 
 impl Expecting {
-    /// Whether this step expects something that is judged.
+    /// Returns whether `verb` has an expectation that can fail the run.
     pub(super) fn judges(self, verb: &Verb) -> bool {
         match (self, verb) {
             (Self::All, Verb::Expect { .. }) => true,
@@ -32,7 +43,8 @@ impl Expecting {
     }
 }
 
-/// Whether the subject shows what this step waits for, if it waits for anything.
+/// Returns whether `subject` exposes the state that `verb` waits for. True for a step that waits
+/// for no such state.
 #[must_use]
 pub fn is_shown(verb: &Verb, subject: &dyn Subject) -> bool {
     let Verb::Expect { what, .. } = verb else {
@@ -46,52 +58,175 @@ pub fn is_shown(verb: &Verb, subject: &dyn Subject) -> bool {
     }
 }
 
-/// Where the script is.
+/// The position in the script, and the state of the current step.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Script {
-    /// The step that is next, or under way.
+    /// The index of the current step.
     pub at: usize,
     pub phase: Phase,
-    /// The step's time may have come.
+    /// Whether a script timer fired or a request finished since the script last advanced.
     pub tick: bool,
-    /// Requests of steps that have ended.
+    /// Finished requests of the script that have not been processed.
     pub answers: Vec<Finished>,
-    /// Requests of steps that the script did not wait for.
+    /// The number of open requests from `background` steps, which the script did not wait for.
     pub background: usize,
-    /// Which expectations fail the run.
     pub expecting: Expecting,
-    /// Expectations that were judged.
+    /// The number of started steps with an enforced expectation.
     pub judged: u64,
+    /// The failed expectation that ended the run.
+    pub failure: Option<Failure>,
 }
 
+/// The progress of the current step.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Phase {
-    /// The step before is complete; the next one begins at this time, once that is known.
+    /// The previous step is complete. The start time of this step is not yet computed.
     #[default]
     Fresh,
+    /// The step starts at this time.
     Waiting(Instant),
     Running(Running),
 }
 
+/// A step that has started and is not complete.
 #[derive(Clone, Debug)]
 pub(super) struct Running {
+    /// The step's deadline, if it has one.
     pub by: Option<Instant>,
-    /// When a value may be read, unless a read is under way.
+    /// For a value expectation, the time of the next read. `None` while a read is open.
     pub read_at: Option<Instant>,
-    /// What the last read gave.
+    /// The result of the last read. `Some(None)` means that the key was absent.
     pub read: Option<Option<Text>>,
+    /// The replicas that the step refers to, resolved when it started.
     pub nodes: Vec<Node>,
-    /// Slots that were known to be chosen when the step began.
+    /// The number of slots that were known to be committed when the step started.
     pub chosen: u64,
 }
 
 impl Script {
-    /// Whether something can have changed.
+    /// Returns whether the current step must be re-evaluated after an event.
+    #[inline]
     pub const fn is_hot(&self) -> bool {
         self.tick || matches!(self.phase, Phase::Running(_))
     }
 
     pub fn is_done(&self, plan: &Plan) -> bool {
         self.at >= plan.script.len() && self.background == 0
+    }
+
+    /// Returns the current step, if it has started.
+    pub const fn running(&self) -> Option<&Running> {
+        match &self.phase {
+            Phase::Running(step) => Some(step),
+            Phase::Fresh | Phase::Waiting(_) => None,
+        }
+    }
+
+    /// Returns to the initial state. A failure stays recorded.
+    pub fn reset(&mut self) {
+        *self = Self {
+            failure: self.failure.take(),
+            ..Self::default()
+        };
+    }
+
+    /// Fixes the start time of the current step, and sets a timer if that time is in the future.
+    pub fn schedule_step(&mut self, ctx: &mut Context<'_>, when: &When) {
+        let start = match *when {
+            When::Next => ctx.now,
+            When::After(delay) => ctx.now + delay,
+            When::At(time) => time.max(ctx.now),
+        };
+        self.phase = Phase::Waiting(start);
+        if start > ctx.now {
+            ctx.queue.push(start, Due::Script);
+        }
+    }
+
+    pub fn complete_step(&mut self) {
+        self.at += 1;
+        self.phase = Phase::Fresh;
+    }
+
+    /// Fails the run because of the step at `index`.
+    pub fn fail(&mut self, plan: &Plan, index: usize, message: &str) {
+        let message = match plan.script[index].line {
+            0 => format!("step {}: {message}", index + 1),
+            line => format!("line {line}: {message}"),
+        };
+        self.failure = Some(Failure::new(Verdict::Expectation, EXPECTATION, message));
+    }
+
+    /// Processes the finished requests of the script, up to the first unexpected outcome.
+    pub fn process_answers(&mut self, ctx: &mut Context<'_>, plan: &Plan) {
+        for finished in std::mem::take(&mut self.answers) {
+            match finished.purpose {
+                Purpose::Script(index) => {
+                    let index = index as usize;
+                    if let Err(message) = self.finish_invoke(plan, index, &finished.outcome) {
+                        return self.fail(plan, index, &message);
+                    }
+                }
+                Purpose::Value => self.finish_read(ctx, finished.outcome),
+                Purpose::Workload | Purpose::Progress | Purpose::Audit => {}
+            }
+        }
+    }
+
+    /// Completes the `invoke` step at `index`, or returns the message for an unexpected outcome.
+    fn finish_invoke(
+        &mut self,
+        plan: &Plan,
+        index: usize,
+        outcome: &Outcome,
+    ) -> Result<(), String> {
+        let Some(
+            verb @ Verb::Invoke {
+                client,
+                expect,
+                background,
+                ..
+            },
+        ) = plan.script.get(index).map(|step| &step.verb)
+        else {
+            return Ok(());
+        };
+        if self.expecting.judges(verb) && !expect.iter().any(|it| satisfies(outcome, it)) {
+            return Err(script_messages::unexpected_outcome(*client, outcome));
+        }
+        if *background {
+            self.background -= 1;
+        } else if index == self.at {
+            self.complete_step();
+        }
+        Ok(())
+    }
+
+    /// Records the result of a read for a value expectation, and schedules the next read.
+    fn finish_read(&mut self, ctx: &mut Context<'_>, outcome: Outcome) {
+        let Phase::Running(running) = &mut self.phase else {
+            return;
+        };
+        if let Outcome::Ok {
+            result: Return::Value(value),
+            ..
+        } = outcome
+        {
+            running.read = Some(value);
+        }
+        running.read_at = Some(ctx.now + READ_AGAIN);
+        ctx.schedule_after(READ_AGAIN, Due::Script);
+    }
+}
+
+fn satisfies(outcome: &Outcome, expected: &Expected) -> bool {
+    match outcome {
+        Outcome::Ok { result, .. } => match (expected, result) {
+            (_, Return::Mismatch(_)) => *expected == Expected::Mismatch,
+            (Expected::Value(expected), Return::Value(actual)) => expected == actual,
+            _ => *expected == Expected::Ok,
+        },
+        Outcome::Unknown => *expected == Expected::Timeout,
+        Outcome::Fail => *expected == Expected::Refused,
     }
 }

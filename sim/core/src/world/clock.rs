@@ -1,9 +1,10 @@
-//! A node's clocks: one oscillator that runs a little fast or slow, a monotonic clock that counts
-//! it from boot, and a wall clock that may also jump. Both stand still while the machine is suspended.
-//! What a subject relies on ([`Clocks`]) caps all of that here, whatever was planned.
+//! The clocks of a replica.
 //!
-//! Integers only, exact both ways: `true_time(mono)` is the first true instant at which the
-//! monotonic clock shows at least `mono`.
+//! One oscillator, which may run fast or slow, drives a monotonic clock that starts at 0 on each
+//! boot and a wall clock that can also jump. Both stop while the machine is suspended. The bounds
+//! that the engine assumes ([`Clocks`]) limit all these faults, regardless of the plan.
+//!
+//! All arithmetic is on integers, and [`Clock::true_time`] is the exact inverse of [`Clock::now`].
 
 use synod_adapter::contract::Clocks;
 use synod_adapter::process::Now;
@@ -12,43 +13,44 @@ use synod_scenario::plan;
 
 const MILLION: u64 = 1_000_000;
 
-/// The worst that an oscillator is wrong by, in parts per million.
+/// The largest error of an oscillator's rate, in parts per million.
 const MOST: u32 = 500_000;
 
-/// The wall clock's reading at true time 0 without an offset: 2024-01-01T00:00:00Z.
+/// The wall clock's reading at true time 0 with no offset: 2024-01-01T00:00:00Z, in nanoseconds
+/// since the Unix epoch.
 pub const EPOCH: u64 = 1_704_067_200_000_000_000;
 
-/// The clocks of one node.
+/// The monotonic clock and the wall clock of one replica.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
-    /// Ticks in a million nanoseconds of true time.
+    /// The oscillator's ticks per million nanoseconds of true time.
     rate: u64,
-    /// The rate holds from here on.
+    /// The true time since which `rate` has applied.
     anchor: Instant,
-    /// The oscillator's count at the anchor.
+    /// The oscillator's count at `anchor`.
     ticks: u64,
-    /// The oscillator's count at boot.
+    /// The oscillator's count at the last boot.
     booted: u64,
-    /// The wall clock, beyond epoch plus oscillator.
+    /// The wall clock's reading minus the sum of [`EPOCH`] and the oscillator's count.
     offset: i64,
-    /// Nothing is counted.
+    /// Whether the oscillator is stopped because the machine is suspended.
     stopped: bool,
-    /// What it keeps.
+    /// The bounds on drift and on the wall clock's error.
     keeps: Clocks,
 }
 
 impl Clock {
-    /// The clocks that the plan gives a node, at true time 0, as far as they may go.
+    /// Creates the clocks that `plan` describes, at true time 0 and limited by `bounds`.
     #[must_use]
-    pub fn new(plan: plan::Clock, keeps: Clocks) -> Self {
+    pub fn new(plan: plan::Clock, bounds: Clocks) -> Self {
         Self {
-            rate: rate(plan.drift, keeps),
+            rate: rate(plan.drift, bounds),
             anchor: Instant(0),
             ticks: 0,
             booted: 0,
             offset: plan.offset,
             stopped: false,
-            keeps,
+            keeps: bounds,
         }
     }
 
@@ -66,22 +68,23 @@ impl Clock {
             .saturating_add(rest * self.rate / MILLION)
     }
 
-    /// What the node reads at this instant.
+    /// Returns the readings of both clocks at the true time `at`.
     #[must_use]
     pub fn now(&self, at: Instant) -> Now {
         let ticks = self.ticks(at);
         let wall = EPOCH
             .saturating_add(ticks)
             .saturating_add_signed(self.offset);
-        let right = EPOCH.saturating_add(at.0);
-        let kept = |Span(most)| wall.clamp(right.saturating_sub(most), right.saturating_add(most));
+        let exact = EPOCH.saturating_add(at.0);
+        let bounded = |Span(max)| wall.clamp(exact.saturating_sub(max), exact.saturating_add(max));
         Now {
             mono: ticks.saturating_sub(self.booted),
-            wall: self.keeps.wall.map_or(wall, kept),
+            wall: self.keeps.wall.map_or(wall, bounded),
         }
     }
 
-    /// The first instant from the anchor on at which the monotonic clock shows at least `mono`.
+    /// Returns the first true time at which the monotonic clock reads at least `mono`. The result is
+    /// never before the last change of the rate.
     #[must_use]
     pub fn true_time(&self, mono: u64) -> Instant {
         let missing = mono.saturating_add(self.booted).saturating_sub(self.ticks);
@@ -96,7 +99,7 @@ impl Clock {
         Instant(self.anchor.0.saturating_add(elapsed))
     }
 
-    /// Both clocks stand still from now on, unless their rate has a bound.
+    /// Stops both clocks at `at`, unless the engine assumes bounded drift.
     pub fn stop(&mut self, at: Instant) {
         if self.keeps.drift.is_some() {
             return;
@@ -105,7 +108,7 @@ impl Clock {
         self.stopped = true;
     }
 
-    /// They go on from where they stopped, if they did.
+    /// Restarts the clocks from the readings at which they stopped, if they are stopped.
     pub const fn go_on(&mut self, at: Instant) {
         if self.stopped {
             self.anchor = at;
@@ -113,13 +116,14 @@ impl Clock {
         }
     }
 
-    /// The monotonic clock starts again from 0.
+    /// Restarts the monotonic clock from 0.
     pub fn boot(&mut self, at: Instant) {
         self.go_on(at);
         self.booted = self.ticks(at);
     }
 
-    /// The rate changes; nothing jumps. Says whether a bound leaves anything of that.
+    /// Sets the rate error to `ppm` parts per million, without a jump. Returns false if the drift
+    /// bound leaves the rate unchanged.
     pub fn drift(&mut self, at: Instant, ppm: i32) -> bool {
         self.ticks = self.ticks(at);
         self.anchor = at;
@@ -127,7 +131,8 @@ impl Clock {
         self.keeps.drift.is_none() || self.rate != before
     }
 
-    /// The wall clock jumps. Says whether a bound leaves anything of that.
+    /// Moves the wall clock by `by` nanoseconds. Returns false if the bound on its error leaves the
+    /// reading unchanged.
     pub fn jump(&mut self, at: Instant, by: i64) -> bool {
         let before = self.now(at);
         self.offset = self.offset.saturating_add(by);
@@ -135,10 +140,10 @@ impl Clock {
     }
 }
 
-/// No oscillator is wrong by more than half.
-fn rate(ppm: i32, keeps: Clocks) -> u64 {
-    let most = keeps.drift.unwrap_or(MOST).min(MOST).cast_signed();
-    MILLION.saturating_add_signed(i64::from(ppm.clamp(-most, most)))
+/// Returns the ticks per million nanoseconds for a rate error of `ppm`, within `bounds`.
+fn rate(ppm: i32, bounds: Clocks) -> u64 {
+    let max = bounds.drift.unwrap_or(MOST).min(MOST).cast_signed();
+    MILLION.saturating_add_signed(i64::from(ppm.clamp(-max, max)))
 }
 
 #[cfg(test)]
@@ -148,7 +153,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn true_time_is_the_first_instant_that_shows_it(
+        fn true_time_is_the_first_instant_with_that_reading(
             drift in -500_000i32..=500_000, later in -500_000i32..=500_000,
             turn in 0u64..1 << 40, boot in 0u64..1 << 41, mono in 0u64..1 << 42,
         ) {
@@ -164,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn the_wall_clock_jumps_and_the_monotonic_one_does_not() {
+    fn jump_moves_only_the_wall_clock() {
         let plan = plan::Clock {
             drift: 100,
             offset: -7,
@@ -189,8 +194,8 @@ mod tests {
     }
 
     #[test]
-    fn what_clocks_keep_caps_whatever_is_done_to_them() {
-        let keeps = Clocks {
+    fn assumed_bounds_limit_drift_jumps_and_suspension() {
+        let bounds = Clocks {
             drift: Some(1000),
             wall: Some(Span(50)),
         };
@@ -198,7 +203,7 @@ mod tests {
             drift: 90_000,
             offset: 1 << 40,
         };
-        let mut clock = Clock::new(plan, keeps);
+        let mut clock = Clock::new(plan, bounds);
         let shows = |clock: &Clock, at| {
             let now = clock.now(Instant(at));
             (
@@ -208,7 +213,10 @@ mod tests {
         };
         let (one, two) = (MILLION, 2 * MILLION);
         assert_eq!(shows(&clock, one), (one + 1000, 50));
-        assert!(!clock.jump(Instant(one), 7), "it is as fast as it may be");
+        assert!(
+            !clock.jump(Instant(one), 7),
+            "the wall clock is at its bound"
+        );
         assert!(clock.jump(Instant(one), -1 << 41));
         assert_eq!(shows(&clock, one), (one + 1000, -50));
         assert!(!clock.drift(Instant(one), 2000));
@@ -217,7 +225,7 @@ mod tests {
         assert_eq!(
             shows(&clock, two),
             (two, -50),
-            "it is suspended, and goes on"
+            "a clock with bounded drift runs during a suspension"
         );
     }
 }

@@ -1,128 +1,181 @@
-//! What every part of the world shares: the time, the agenda, the oracle, the digest, the counters
-//! and the observer.
+//! The state that every part of the simulation shares: time, the event queue, random decisions,
+//! the digest, the counters and the observer.
 
 use std::fmt::Arguments;
+use std::ops::ControlFlow;
 
 use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Event, Fate, Stamp};
 use synod_check::trace::logged;
 use synod_check::trace::observer::Observer;
-use synod_scenario::choices::Label;
-use synod_scenario::choices::{CERTAIN, Choices};
+use synod_scenario::choices::{CERTAIN, Choices, Label};
 use synod_scenario::plan::{Distribution, Plan};
 
 use super::agenda::Agenda;
 use super::digest::{Digest, Mark};
-use super::due::{Due, Port};
+use super::due::{Due, Flight, Port};
 use super::fault_counts::{FaultCounts, Site};
 use super::overrides::Overrides;
 use super::tally::{Effect, Milestone, Tally};
 
-/// The shared part of a world.
-pub(super) struct Stage<O> {
-    pub now: Instant,
-    pub agenda: Agenda<Due>,
-    pub choices: Box<dyn Choices>,
-    pub digest: Digest,
-    pub tally: Tally,
-    pub by_fault: FaultCounts,
-    pub observer: O,
-    /// The number of the next event that the observer is told of.
-    pub number: u64,
-    /// The observer wants no more.
-    pub ended: bool,
-    /// Who leads has changed, a process came or went, or a disk failed, since the last
-    /// acknowledgement was sent.
-    pub eventful: bool,
-    /// How many replicas.
-    pub replicas: u16,
-    /// Single decisions that go as they are told.
-    pub overrides: Overrides,
+/// [`Observer`] without its `Clone` bound, so that it can be a trait object.
+pub(super) trait DynObserver {
+    fn observe(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()>;
+    fn announce_delivery(&mut self, sent: u64);
 }
 
-impl<O: Observer> Stage<O> {
-    pub fn new(plan: &Plan, choices: Box<dyn Choices>, observer: O) -> Self {
+impl<O: Observer> DynObserver for O {
+    fn observe(&mut self, stamp: Stamp, event: &Event<'_>) -> ControlFlow<()> {
+        self.on(stamp, event)
+    }
+
+    fn announce_delivery(&mut self, sent: u64) {
+        self.before_delivery(sent);
+    }
+}
+
+/// The shared state of a simulation with an observer of type `O`.
+pub(super) struct SimContext<O: ?Sized> {
+    /// The true simulated time. Replicas see it only through their own clocks.
+    pub now: Instant,
+    pub queue: Agenda<Due>,
+    pub choices: Box<dyn Choices>,
+    pub overrides: Overrides,
+    pub digest: Digest,
+    pub counters: Tally,
+    pub fault_counts: FaultCounts,
+    /// The number that the next trace event gets.
+    pub next_trace_number: u64,
+    /// Whether the observer has asked to end the run.
+    pub stopped_by_observer: bool,
+    /// Whether there was a leader change, a boot, a crash or a disk error since the last
+    /// acknowledgement to a client. The next acknowledgement is then more likely to be audited.
+    pub recently_disrupted: bool,
+    /// The number of replicas.
+    pub replicas: u16,
+    /// Must be the last field, so that `SimContext<O>` coerces to [`Context`].
+    pub observer: O,
+}
+
+/// A [`SimContext`] whose observer type is erased.
+pub(super) type Context<'a> = SimContext<dyn DynObserver + 'a>;
+
+impl SimContext<()> {
+    pub fn new(plan: &Plan, choices: Box<dyn Choices>) -> Self {
         Self {
             now: Instant(0),
-            agenda: Agenda::default(),
+            queue: Agenda::default(),
             choices,
-            digest: Digest::default(),
-            tally: Tally::default(),
-            by_fault: FaultCounts::default(),
-            observer,
-            number: 0,
-            ended: false,
-            eventful: false,
-            replicas: u16::from(plan.cluster.replicas),
             overrides: Overrides::new(&plan.overrides),
+            digest: Digest::default(),
+            counters: Tally::default(),
+            fault_counts: FaultCounts::default(),
+            next_trace_number: 0,
+            stopped_by_observer: false,
+            recently_disrupted: false,
+            replicas: u16::from(plan.cluster.replicas),
+            observer: (),
         }
     }
 
-    /// A copy with the same future.
-    pub fn fork(&self) -> Self {
-        Self {
-            agenda: self.agenda.clone(),
+    pub fn with_observer<O>(self, observer: O) -> SimContext<O> {
+        SimContext {
+            now: self.now,
+            queue: self.queue,
+            choices: self.choices,
+            overrides: self.overrides,
+            digest: self.digest,
+            counters: self.counters,
+            fault_counts: self.fault_counts,
+            next_trace_number: self.next_trace_number,
+            stopped_by_observer: self.stopped_by_observer,
+            recently_disrupted: self.recently_disrupted,
+            replicas: self.replicas,
+            observer,
+        }
+    }
+}
+
+impl Context<'_> {
+    /// Returns a copy, without the observer, that will make the same random decisions.
+    pub fn fork(&self) -> SimContext<()> {
+        SimContext {
+            now: self.now,
+            queue: self.queue.clone(),
             choices: self.choices.fork(),
-            tally: self.tally.clone(),
-            by_fault: self.by_fault.clone(),
-            observer: self.observer.clone(),
             overrides: self.overrides.clone(),
-            ..*self
+            digest: self.digest,
+            counters: self.counters.clone(),
+            fault_counts: self.fault_counts.clone(),
+            next_trace_number: self.next_trace_number,
+            stopped_by_observer: self.stopped_by_observer,
+            recently_disrupted: self.recently_disrupted,
+            replicas: self.replicas,
+            observer: (),
         }
     }
 
-    /// Tells the observer.
+    /// Returns the time and the number that the next trace event gets.
+    #[inline]
+    pub const fn stamp(&self) -> Stamp {
+        Stamp {
+            time: self.now,
+            number: self.next_trace_number,
+        }
+    }
+
+    /// Passes a trace event to the observer.
     #[inline]
     pub fn emit(&mut self, event: &Event<'_>) {
-        let stamp = Stamp {
-            time: self.now,
-            number: self.number,
-        };
-        self.number += 1;
-        if self.observer.on(stamp, event).is_break() {
-            self.ended = true;
+        let stamp = self.stamp();
+        self.next_trace_number += 1;
+        if self.observer.observe(stamp, event).is_break() {
+            self.stopped_by_observer = true;
         }
     }
 
-    /// Tells the observer what an engine has logged in a step. It has no number of its own: a run that
-    /// is not recorded has nothing of it.
+    /// Passes the lines that the engine logged during a step to the observer.
+    ///
+    /// The lines use up no event numbers. Only recorded runs collect them, and event numbers must
+    /// not depend on recording.
     #[inline]
-    pub fn tell_logged(&mut self, node: Node) {
+    pub fn emit_engine_logs(&mut self, node: Node) {
         for text in logged::take() {
-            let stamp = Stamp {
-                time: self.now,
-                number: self.number,
-            };
-            let text = &text;
-            let _ = self.observer.on(stamp, &Event::Noted { node, text });
+            let event = Event::Noted { node, text: &text };
+            let _ = self.observer.observe(self.stamp(), &event);
         }
     }
 
-    /// Tells the observer that what follows happens in a fork, and not in the run itself.
-    pub fn tell_of_fork(&mut self, why: &str) {
+    /// Marks the point in the event log where a fork leaves the original run.
+    pub fn emit_fork_start(&mut self, circumstances: &str) {
         self.emit(&Event::Fault {
             kind: "begins",
-            detail: format_args!("fork of the run, in which {why},"),
+            detail: format_args!("fork of the run, in which {circumstances},"),
         });
     }
 
-    /// Mixes a happening into the digest, at this time.
+    /// Mixes an event into the digest, together with the current time.
     #[inline]
-    pub fn mark(&mut self, mark: Mark, parties: u64, content: u64) {
-        self.digest.mix(mark, self.now.0, parties, content);
+    pub fn mix_digest(&mut self, tag: Mark, parties: u64, content: u64) {
+        self.digest.mix(tag, self.now.0, parties, content);
     }
 
     #[inline]
-    pub fn after(&mut self, span: Span, due: Due) {
-        self.agenda.push(self.now + span, due);
+    pub fn schedule_after(&mut self, delay: Span, event: Due) {
+        self.queue.push(self.now + delay, event);
     }
 
-    /// A fault took effect.
+    /// Returns whether an event is scheduled at or before `time`.
     #[inline]
-    pub fn took_effect(&mut self, effect: Effect, node: Node) {
-        self.tally.effects[effect as usize] += 1;
-        self.by_fault.observe(effect, Site::Replica(node));
+    pub fn has_event_by(&self, time: Instant) -> bool {
+        self.queue.next_at().is_some_and(|next| next <= time)
+    }
+
+    /// Counts and traces an effect of a fault on a replica.
+    #[inline]
+    pub fn count_effect(&mut self, effect: Effect, node: Node) {
+        self.count(effect, Site::Replica(node));
         self.emit(&Event::Effect {
             node,
             kind: effect.name(),
@@ -130,39 +183,43 @@ impl<O: Observer> Stage<O> {
         });
     }
 
-    /// A fault did harm to what is on a replica's disk.
-    pub fn harmed(&mut self, effect: Effect, node: Node, harm: Arguments<'_>) {
-        self.tally.effects[effect as usize] += 1;
-        self.by_fault.observe(effect, Site::Replica(node));
+    /// Counts and traces an effect of a fault on stored data. `detail` describes the affected data.
+    pub fn count_storage_effect(&mut self, effect: Effect, node: Node, detail: Arguments<'_>) {
+        self.count(effect, Site::Replica(node));
         self.emit(&Event::Effect {
             node,
             kind: effect.name(),
-            harm: Some(harm),
+            harm: Some(detail),
         });
     }
 
-    /// A fault took effect on a message.
+    /// Counts and traces an effect of a fault on a message.
     #[inline]
-    pub fn befell(&mut self, fate: Fate, effect: Effect, ends: (Port, Port), bytes: &[u8]) {
-        self.tally.effects[effect as usize] += 1;
-        self.by_fault.observe(effect, Site::Link(ends.0, ends.1));
+    pub fn count_message_effect(&mut self, fate: Fate, effect: Effect, packet: &Flight) {
+        self.count(effect, Site::Link(packet.from, packet.to));
         self.emit(&Event::Befell {
             fate,
             why: effect.name(),
-            from: self.endpoint(ends.0),
-            to: self.endpoint(ends.1),
-            bytes,
+            from: self.endpoint(packet.from),
+            to: self.endpoint(packet.to),
+            bytes: &packet.bytes,
         });
     }
 
     #[inline]
-    pub const fn reached(&mut self, milestone: Milestone) {
-        self.tally.milestones[milestone as usize] += 1;
+    fn count(&mut self, effect: Effect, site: Site) {
+        self.counters.effects[effect as usize] += 1;
+        self.fault_counts.observe(effect, site);
     }
 
-    /// Draws a time.
     #[inline]
-    pub fn time(&mut self, label: Label, distribution: Distribution) -> Span {
+    pub const fn count_milestone(&mut self, milestone: Milestone) {
+        self.counters.milestones[milestone as usize] += 1;
+    }
+
+    /// Draws a duration from `distribution`. A constant distribution uses no random number.
+    #[inline]
+    pub fn draw_span(&mut self, label: Label, distribution: Distribution) -> Span {
         match distribution {
             Distribution::Constant(span) => span,
             Distribution::Uniform(low, high) => {
@@ -172,42 +229,54 @@ impl<O: Observer> Stage<O> {
         }
     }
 
+    /// Returns 32 random bits with a probability of `ppm` parts per million, and otherwise `None`.
+    ///
+    /// A single draw decides both whether a fault occurs and its details. A probability of 0 draws
+    /// nothing.
+    #[inline]
+    pub fn draw_fault_bits(&mut self, label: Label, ppm: u32) -> Option<u64> {
+        if ppm == 0 {
+            return None;
+        }
+        let word = self.choices.draw(label, u64::from(CERTAIN) << 32);
+        (word >> 32 < u64::from(ppm)).then_some(word & 0xffff_ffff)
+    }
+
     #[inline]
     pub fn endpoint(&self, port: Port) -> Endpoint {
         port.endpoint(self.replicas)
     }
 
+    /// Returns the replica at `port`, or `None` if the port belongs to a client.
+    #[inline]
+    pub fn replica_at(&self, port: Port) -> Option<Node> {
+        match self.endpoint(port) {
+            Endpoint::Node(node) => Some(node),
+            Endpoint::Client(_) => None,
+        }
+    }
+
     pub const fn client_port(&self, client: u16) -> Port {
         Port(self.replicas + client)
     }
-}
 
-/// The label's number for a port: replicas below 16, clients from there on, so that a replica more
-/// or less renames no client's streams.
-pub(super) const fn party(port: Port, replicas: u16) -> u16 {
-    if port.0 < replicas {
-        port.0
-    } else {
-        16 + port.0 - replicas
+    /// Returns the number that identifies `port` in the label of a random stream.
+    ///
+    /// Clients are numbered from 16, so that their streams do not depend on the cluster size.
+    #[inline]
+    pub const fn stream_id(&self, port: Port) -> u16 {
+        if port.0 < self.replicas {
+            port.0
+        } else {
+            16 + port.0 - self.replicas
+        }
     }
 }
 
-/// One word for whether something happens and how: the second half, when it does. Draws nothing for
-/// a probability of 0.
-pub(super) fn both<O: Observer>(stage: &mut Stage<O>, label: Label, ppm: u32) -> Option<u64> {
-    if ppm == 0 {
-        return None;
-    }
-    let word = stage.choices.draw(label, u64::from(CERTAIN) << 32);
-    (word >> 32 < u64::from(ppm)).then_some(word & 0xffff_ffff)
-}
-
-/// That part of a span that 32 bits name.
-pub(super) fn part(word: u64, span: Span) -> Span {
-    Span(
-        u64::try_from((u128::from(word) * u128::from(span.0)) >> 32)
-            .expect("a part of a span is a span"),
-    )
+/// Returns `span * bits / 2^32`, for `bits` below 2^32.
+pub(super) fn fraction_of(span: Span, bits: u64) -> Span {
+    let fraction = (u128::from(bits) * u128::from(span.0)) >> 32;
+    Span(u64::try_from(fraction).expect("the fraction is less than the span"))
 }
 
 #[cfg(test)]
@@ -215,8 +284,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_of_a_span_covers_it() {
-        assert_eq!(part(0, Span(1000)), Span(0));
-        assert_eq!(part(0xffff_ffff, Span(1000)), Span(999));
+    fn fractions_range_from_zero_to_just_below_the_span() {
+        assert_eq!(fraction_of(Span(1000), 0), Span(0));
+        assert_eq!(fraction_of(Span(1000), 0xffff_ffff), Span(999));
     }
 }

@@ -1,11 +1,11 @@
-//! The digest of a run: 64 bits over everything that happened, in order.
+//! The digest of a run: a 64-bit hash of all simulated events, in order.
 //!
-//! Recording, probes and facts never enter it: only what the world itself did does. Message
-//! contents enter as xxh3 once, when they are sent.
+//! Recording, probes and instrumentation events never affect the digest. The content of a message
+//! is hashed once, with xxh3, when the message is sent.
 
 use xxhash_rust::xxh3::xxh3_64;
 
-/// What kind of thing is mixed in; keeps unlike things apart.
+/// The kind of an event in the digest. The discriminants are hashed, so add variants at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[repr(u8)]
 pub(super) enum Mark {
@@ -32,7 +32,7 @@ pub(super) enum Mark {
     Disconnected,
 }
 
-/// The running digest.
+/// The digest of the events so far.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Digest(u64);
 
@@ -43,7 +43,7 @@ impl Default for Digest {
 }
 
 impl Digest {
-    /// Mixes in one happening.
+    /// Mixes in one event. `parties` identifies the replicas, clients or fault involved.
     #[inline]
     pub fn mix(&mut self, mark: Mark, time: u64, parties: u64, content: u64) {
         let left = self.0 ^ time.rotate_left(17) ^ ((mark as u64) << 56) ^ parties;
@@ -51,13 +51,12 @@ impl Digest {
         self.0 = fold(left ^ 0xa076_1d64_78bd_642f, right).wrapping_add(self.0.rotate_left(29));
     }
 
-    /// Hashes content that is to be mixed in.
+    /// Hashes `bytes` for use as the content of an event.
     #[inline]
     pub fn content(bytes: &[u8]) -> u64 {
         xxh3_64(bytes)
     }
 
-    /// The digest so far.
     pub const fn value(self) -> u64 {
         self.0
     }
@@ -67,7 +66,7 @@ fn fold(left: u64, right: u64) -> u64 {
     let product = u128::from(left) * u128::from(right);
     #[expect(
         clippy::cast_possible_truncation,
-        reason = "the two halves are wanted apart"
+        reason = "splits the product into its two halves"
     )]
     let (low, high) = (product as u64, (product >> 64) as u64);
     low ^ high
@@ -78,10 +77,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn order_kind_time_parties_and_content_all_count() {
-        let of = |happenings: &[(Mark, u64, u64, u64)]| {
+    fn digest_depends_on_order_kind_time_parties_and_content() {
+        let of = |events: &[(Mark, u64, u64, u64)]| {
             let mut digest = Digest::default();
-            for (mark, time, parties, content) in happenings {
+            for (mark, time, parties, content) in events {
                 digest.mix(*mark, *time, *parties, *content);
             }
             digest.value()

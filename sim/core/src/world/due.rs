@@ -1,17 +1,17 @@
-//! What the agenda holds: messages under way, disk operations that end, and whatever else has its
-//! time.
+//! The entries of the event queue: messages in flight, disk operations, timers and faults.
 
 use synod_adapter::ids::{Client, Endpoint, FaultNumber, Node};
 use synod_port::files::{Bytes, OpId};
+use synod_scenario::choices::overrides::Operation;
 
 use super::disk::Ticket;
 
-/// An end of a link: replicas from 0, and clients from the number of replicas on.
+/// A network address. Replicas are numbered from 0, and clients follow the last replica.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Port(pub u16);
 
 impl Port {
-    /// Who that is, among so many replicas.
+    /// Returns the replica or client at this address in a cluster of `replicas` replicas.
     #[inline]
     pub fn endpoint(self, replicas: u16) -> Endpoint {
         if self.0 < replicas {
@@ -20,96 +20,154 @@ impl Port {
             Endpoint::Client(Client(self.0 - replicas))
         }
     }
+
+    pub fn of_replicas(nodes: &[Node]) -> Vec<Self> {
+        nodes.iter().copied().map(Self::from).collect()
+    }
 }
 
-/// What did something to a message.
+impl From<Node> for Port {
+    #[inline]
+    fn from(node: Node) -> Self {
+        Self(node.0.into())
+    }
+}
+
+/// The reason that a message was duplicated or corrupted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Cause {
+    /// The background fault rates of the network, or an override.
     Weather,
+    /// A fault that targets messages.
     Fault,
 }
 
-/// A message under way.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub(super) struct Flight {
     pub from: Port,
     pub to: Port,
-    /// The sender's boot when it sent it.
+    /// The sender's boot number at the time of sending. 0 for a client.
     pub boot: u32,
-    /// The message's number on its link.
+    /// The message's sequence number on its link.
     pub number: u32,
     /// The number of its `Sent` event, which identifies the message within the run.
     pub sent: u64,
-    /// The link's place in the table of links.
+    /// The index of the link in the network's link table.
     pub link: usize,
-    /// It is a second copy.
+    /// Set if this is a duplicate and not the original.
     pub copy: Option<Cause>,
+    /// Set if `bytes` differs from the bytes that were sent.
     pub damaged: Option<Cause>,
-    /// A fault made it late: it waits beyond what a partition cuts.
+    /// Whether a targeted fault delayed or held back the message. It then counts as having crossed
+    /// the link already, so a later partition does not drop it.
     pub waits: bool,
     pub bytes: Bytes,
 }
 
 impl Flight {
-    pub const fn ends(&self) -> (Port, Port) {
-        (self.from, self.to)
+    /// Returns the sender and the receiver, packed into one word for the digest.
+    #[inline]
+    pub fn digest_parties(&self) -> u64 {
+        u64::from(self.from.0) << 16 | u64::from(self.to.0)
     }
 }
 
-/// What kind of operation it is, as far as faults care.
+/// The kinds of disk operation that faults distinguish. The discriminants enter the digest.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum OpKind {
+    /// An fsync of a file.
     Sync,
+    /// An fsync of the directory.
     SyncNames,
+    /// A write or a truncation.
     Write,
+    /// A read of data or of a file's length.
     Read,
-    /// Creating, renaming or removing.
+    /// Creating, renaming or removing a file.
     Name,
+    /// Listing the directory.
     List,
 }
 
-/// What is due of a session between two replicas.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum SessionDue {
-    /// One may begin between these.
-    Begins(u8, u8),
-    /// Its end is noticed here: whose session with whom, and its number.
-    IsNoticed(u8, u8, u64),
-    /// It outlasts a partition no longer.
-    TimesOut(u8, u8, u64),
+impl OpKind {
+    /// Returns this kind as overrides name it, or `None` if it cannot be overridden.
+    pub const fn operation(self) -> Option<Operation> {
+        match self {
+            Self::Sync => Some(Operation::Sync),
+            Self::SyncNames => Some(Operation::SyncNames),
+            Self::Write => Some(Operation::Write),
+            Self::Read => Some(Operation::Read),
+            Self::Name | Self::List => None,
+        }
+    }
+
+    /// Returns the name that the event log uses.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Sync => "sync",
+            Self::SyncNames => "sync of the directory",
+            Self::Write => "write",
+            Self::Read => "read",
+            Self::Name => "change of a name",
+            Self::List => "list of the names",
+        }
+    }
 }
 
-/// What is due at some time.
+/// A disk operation that was submitted and has not completed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct PendingDiskOp {
+    pub node: Node,
+    /// The boot number of the process that submitted the operation.
+    pub boot: u32,
+    /// The disk's handle for the operation.
+    pub ticket: Ticket,
+    /// The process's handle for the operation.
+    pub id: OpId,
+    pub kind: OpKind,
+}
+
+/// A scheduled change of a session between two replicas.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum SessionTimer {
+    /// The handshake ends. The session opens if both replicas are still ready and connected.
+    Connect(Node, Node),
+    /// `node` detects that its session with `peer` has ended.
+    DetectClose {
+        node: Node,
+        peer: Node,
+        session: u64,
+    },
+    /// The session ends if a partition still separates the two replicas.
+    PartitionTimeout { pair: (Node, Node), session: u64 },
+}
+
+/// A scheduled event.
 #[derive(Clone, Debug)]
 pub(super) enum Due {
-    /// A message arrives.
+    /// A message reaches the end of its link.
     Deliver(Flight),
-    /// A disk operation ends.
-    Disk {
-        node: u8,
-        boot: u32,
-        ticket: Ticket,
-        op: OpId,
-        kind: OpKind,
-    },
-    /// A write of a killed process lands.
+    /// A disk operation completes.
+    Disk(PendingDiskOp),
+    /// A write of a killed process reaches the disk.
     LateWrite(Node, Ticket),
-    /// A node may have reached its deadline.
-    Wake { node: u8, boot: u32 },
-    /// A step that takes time ends.
-    Step { node: u8, boot: u32 },
-    /// A node starts, unless it runs; by the end of this fault.
-    Boot { node: u8, by: FaultNumber },
-    /// Something is due of a session between two replicas.
-    Session(SessionDue),
-    /// A replica may be able to take the operator commands that wait for it.
+    /// A replica's timer fires. Its deadline may have moved since the timer was set.
+    Wake { node: Node, boot: u32 },
+    /// A step under a `slow-cpu` fault finishes.
+    Step { node: Node, boot: u32 },
+    /// A replica starts, unless it is running. `fault` is the fault whose end allows the start.
+    Boot { node: Node, fault: FaultNumber },
+    /// A session between two replicas changes.
+    Session(SessionTimer),
+    /// A replica may be able to take its queued operator commands.
     Commands(Node),
-    /// A client has something to do.
+    /// A client's timer fires.
     Client(u16),
-    /// A planned fault starts.
+    /// The fault at this index of `Plan::nemesis` starts.
     Nemesis(u32),
-    /// A fault ends.
+    /// A fault's hold time expires.
     FaultEnds(FaultNumber),
-    /// The script looks at its step.
+    /// The script re-evaluates its current step.
     Script,
 }

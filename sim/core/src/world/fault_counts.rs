@@ -1,9 +1,9 @@
-//! Counts how often each single fault of a plan took effect.
+//! Counts how often each individual fault of a plan took effect.
 //!
-//! A fault that decides for itself (a kill, a message filter, an I/O error) is
-//! [credited](FaultCounts::credit) where it decides. A fault that sets a state shared with other
-//! faults (a cut link, a full disk) has a scope instead, and is credited with every effect of its
-//! kind on its replicas or links while the scope is open.
+//! A fault that makes its own decisions (a kill, a message filter, an I/O error) is
+//! [credited](FaultCounts::credit) directly. A fault that sets state which it may share with other
+//! faults (a cut link, a full disk) opens a scope instead. While the scope is open, the fault is
+//! credited with every effect of its kind on its replicas or links.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use synod_adapter::ids::{FaultNumber, Node};
 use super::due::Port;
 use super::tally::Effect;
 
-/// Where an effect occurs.
+/// The place where an effect occurs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Site {
     Replica(Node),

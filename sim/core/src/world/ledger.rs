@@ -1,69 +1,74 @@
-//! The simulator's own record of what it did to disks: the only source of excuses. What a subject
-//! says of its disk is checked against it and never believed.
+//! The simulator's record of the disk faults that it injected.
 //!
-//! Losing what no sync covered is no damage and excuses nothing, and neither does a failed sync, of
-//! which the subject was told. Damage is what hit synced data behind the subject's back.
+//! Only this record can excuse a halt or a missing response. An engine's own reports about its disk
+//! are checked against the record.
+//!
+//! Corruption means a silent change to synced data. Losing unsynced data is not corruption, and
+//! neither is a failed fsync, because the engine sees the error.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Instant;
 
 use crate::world::disk::{Damage, FlawId, Hit};
 
-/// What a quorum that is left alone owes to whoever asks it.
+/// The guarantee that a quorum must give when all other replicas are down, from weakest to
+/// strongest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Owed {
-    /// Nothing: a copy in it was damaged in a way that no redundancy reveals.
+    /// No guarantee: a member has corruption that no checksum can detect.
     Nothing,
-    /// It may be silent, and must not lie: a copy in it is damaged or lost, and can be seen to be.
+    /// Safety only: a member has detectable corruption or lost its disk. The quorum may be
+    /// unavailable, but must not give a wrong response.
     Truth,
-    /// Every answer, and the right one.
+    /// Safety and availability: the quorum must respond correctly to every request.
     Answers,
 }
 
-/// One place that was damaged.
+/// One corrupted sector.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Damaged {
-    /// Where and how.
+    /// The sector and the kind of corruption.
     pub hit: Hit,
-    /// When.
+    /// The time of the injection.
     pub time: Instant,
-    /// It is no longer on the media: written over, or its file is durably removed.
+    /// Whether the corruption is gone, because the sector was overwritten or its file was durably
+    /// removed.
     pub mended: bool,
 }
 
 impl Damaged {
-    /// Whether the node's copy may lack something that was synced.
+    /// Returns whether the replica may lack synced data because of this sector.
     ///
-    /// What a checksum can tell, or a hole before later data, is no danger once it is mended: until then the
-    /// subject had to notice. A sector that holds what it held before looks sound, so the subject may in
-    /// good faith have gone on without what it should hold.
+    /// Detectable corruption (a bad checksum, or a hole before later data) stops counting once it
+    /// is gone, because the engine had to notice it before then. A sector that reverted to its old
+    /// content looks valid, so even a correct engine may have continued without the lost data.
     const fn costs_the_copy(&self) -> bool {
         !self.mended || self.misleads()
     }
 
-    /// Whether the subject may have gone on in good faith without what it should hold.
+    /// Returns whether the engine cannot detect this corruption.
     const fn misleads(&self) -> bool {
         matches!(self.hit.damage, Damage::Outdated)
     }
 }
 
-/// What was done to one node.
+/// The disk faults of one replica.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Record {
     damaged: Vec<Damaged>,
-    /// Disk operations of the present boot that failed though nothing was wrong with the request.
+    /// The number of I/O errors that were injected in the current boot.
     failures: u32,
-    /// Those of them that read.
+    /// The number of those errors that hit reads.
     unread: u32,
-    /// Its whole disk is gone.
+    /// The time at which the whole disk was last lost.
     lost: Option<Instant>,
 }
 
-/// What was done to all nodes.
+/// The disk faults that were injected at each replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Ledger {
     nodes: Vec<Record>,
-    /// So many failures of a disk in one boot excuse nothing yet.
+    /// The number of I/O errors in one boot that the engine must tolerate without halting.
     borne: u32,
 }
 
@@ -74,29 +79,29 @@ impl Record {
 }
 
 impl Ledger {
-    /// Nothing was done to these replicas, which bear so many failures of their disks in one boot.
+    /// Creates an empty record. The engine must tolerate `tolerated_errors` I/O errors in each boot.
     #[must_use]
-    pub fn new(replicas: u8, borne: u32) -> Self {
+    pub fn new(replicas: u8, tolerated_errors: u32) -> Self {
         Self {
-            borne,
+            borne: tolerated_errors,
             nodes: vec![Record::default(); usize::from(replicas)],
         }
     }
 
-    /// The node started: what failed in earlier boots explains nothing in this one.
+    /// Records a boot of `node`. I/O errors of earlier boots excuse nothing in the new boot.
     pub fn booted(&mut self, node: Node) {
         let record = self.record(node);
         (record.failures, record.unread) = (0, 0);
     }
 
-    /// A disk operation of the node was made to fail, which was to read something or not.
+    /// Records an injected I/O error. `read` says whether the operation was a read.
     pub fn failed(&mut self, node: Node, read: bool) {
         let record = self.record(node);
         record.failures += 1;
         record.unread += u32::from(read);
     }
 
-    /// A synced sector of the node was damaged.
+    /// Records the corruption of a synced sector.
     pub fn damaged(&mut self, node: Node, hit: Hit, time: Instant) {
         self.record(node).damaged.push(Damaged {
             hit,
@@ -105,69 +110,69 @@ impl Ledger {
         });
     }
 
-    /// The node's whole disk was lost.
+    /// Records the loss of the whole disk.
     pub fn lost(&mut self, node: Node, time: Instant) {
         self.record(node).lost = Some(time);
     }
 
-    /// Tells which of the node's flaws are still on its media, in order
-    /// ([`Disk::flaws`](crate::world::disk::Disk::flaws)). Worth asking only when
-    /// [`Ledger::has_damage`] says so.
+    /// Marks all corruption of `node` as gone unless it is in `flaws`, the sorted result of
+    /// [`Disk::flaws`](crate::world::disk::Disk::flaws). Only needed if [`Ledger::has_damage`]
+    /// returns true.
     pub fn reconcile(&mut self, node: Node, flaws: &[FlawId]) {
         for damaged in &mut self.record(node).damaged {
             damaged.mended = flaws.binary_search(&damaged.hit.flaw).is_err();
         }
     }
 
-    /// Whether the node has damage that is not known to be mended.
+    /// Returns whether `node` has corruption that is not known to be gone.
     #[must_use]
     pub fn has_damage(&self, node: Node) -> bool {
         self.of(node)
             .is_some_and(|record| record.damaged.iter().any(|damaged| !damaged.mended))
     }
 
-    /// Whether any disk was ever damaged or lost.
+    /// Returns whether any disk was ever corrupted or lost.
     #[must_use]
     pub fn was_damaged(&self) -> bool {
         self.nodes.iter().any(Record::was_damaged)
     }
 
-    /// Whether the node's disk was.
+    /// Returns whether the disk of `node` was ever corrupted or lost.
     #[must_use]
     pub fn has_suffered(&self, node: Node) -> bool {
         self.of(node).is_some_and(Record::was_damaged)
     }
 
-    /// All damage that was ever done to the node, in order of time.
+    /// Returns all corruption that was ever injected at `node`, oldest first.
     #[must_use]
     pub fn damage(&self, node: Node) -> &[Damaged] {
         self.of(node).map_or(&[], |record| &record.damaged)
     }
 
-    /// Whether the node may halt by its own will: its disk is damaged or lost, or has failed it in
-    /// this boot more often than it bears.
+    /// Returns whether `node` may halt: its disk is corrupt or lost, or has had more I/O errors in
+    /// this boot than the engine must tolerate.
     #[must_use]
     pub fn excuses_halt(&self, node: Node) -> bool {
         let failed = |record: &Record| record.failures > self.borne;
         self.copy_lost(node) || self.of(node).is_some_and(failed)
     }
 
-    /// Whether the node may take a file for damaged while it runs: something is, or could not be read in
-    /// this boot.
+    /// Returns whether a running `node` may report a file as corrupt: its disk is corrupt or lost,
+    /// or a read has failed in this boot.
     #[must_use]
     pub fn explains_damage(&self, node: Node) -> bool {
         self.copy_lost(node) || self.of(node).is_some_and(|record| record.unread > 0)
     }
 
-    /// Whether more reads failed in this boot than the node tolerates.
+    /// Returns whether more reads have failed in this boot than the engine must tolerate.
     #[must_use]
     pub fn reads_kept_failing(&self, node: Node) -> bool {
         self.of(node)
             .is_some_and(|record| record.unread > self.borne)
     }
 
-    /// Whether the node's copy does not count towards what the cluster must remember. A halt for
-    /// good, because of the disk, is excused by nothing less.
+    /// Returns whether `node` may have lost synced data. Only this excuses a halt that blames
+    /// corruption.
     #[must_use]
     pub fn copy_lost(&self, node: Node) -> bool {
         self.of(node).is_some_and(|record| {
@@ -175,10 +180,10 @@ impl Ledger {
         })
     }
 
-    /// What this quorum owes when it is left alone.
+    /// Returns the guarantee that `quorum` must give when all other replicas are down.
     #[must_use]
     pub fn owed(&self, quorum: &[Node]) -> Owed {
-        let owes = |node: &Node| {
+        let guarantee = |node: &Node| {
             if self.damage(*node).iter().any(Damaged::misleads) {
                 Owed::Nothing
             } else if self.copy_lost(*node) {
@@ -187,7 +192,7 @@ impl Ledger {
                 Owed::Answers
             }
         };
-        quorum.iter().map(owes).min().unwrap_or(Owed::Answers)
+        quorum.iter().map(guarantee).min().unwrap_or(Owed::Answers)
     }
 
     fn of(&self, node: Node) -> Option<&Record> {
@@ -211,21 +216,21 @@ mod tests {
     fn hit(flaw: u32, damage: Damage) -> Hit {
         Hit {
             flaw: FlawId(flaw),
-            file: FileName::new("log-00000001").expect("a name"),
+            file: FileName::new("log-00000001").expect("the name is valid"),
             sector: 3,
             damage,
         }
     }
 
     #[test]
-    fn nothing_done_excuses_nothing() {
+    fn empty_record_excuses_nothing() {
         let ledger = Ledger::new(3, 0);
         assert!(!ledger.excuses_halt(ONE) && !ledger.copy_lost(ONE) && !ledger.has_damage(ONE));
         assert_eq!(ledger.owed(&[ONE, TWO, THREE]), Owed::Answers);
     }
 
     #[test]
-    fn a_failing_disk_excuses_a_halt_of_that_boot_but_costs_no_copy() {
+    fn io_error_excuses_a_halt_in_its_boot_but_is_not_data_loss() {
         let mut ledger = Ledger::new(3, 0);
         ledger.failed(TWO, false);
         assert!(ledger.excuses_halt(TWO) && !ledger.excuses_halt(ONE));
@@ -238,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_that_can_be_seen_costs_the_copy_until_it_is_mended() {
+    fn detectable_corruption_counts_as_data_loss_until_it_is_gone() {
         for damage in [Damage::Bit, Damage::Zeroed, Damage::Unwritten] {
             let mut ledger = Ledger::new(3, 0);
             ledger.damaged(ONE, hit(4, damage), Instant(7));
@@ -256,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn an_outdated_sector_costs_the_copy_for_good() {
+    fn outdated_sector_counts_as_data_loss_permanently() {
         let mut ledger = Ledger::new(3, 0);
         ledger.damaged(THREE, hit(0, Damage::Outdated), Instant(7));
         ledger.reconcile(THREE, &[]);
@@ -265,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_disk_costs_the_copy() {
+    fn lost_disk_counts_as_data_loss() {
         let mut ledger = Ledger::new(3, 0);
         ledger.lost(TWO, Instant(1));
         assert!(

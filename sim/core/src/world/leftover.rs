@@ -1,21 +1,22 @@
-//! Files that a replica has forgotten: nobody will remove them before it starts again, if anybody does.
+//! Leaked files: files that are on a replica's disk but unknown to its process, which will
+//! therefore not remove them before a restart.
 //!
-//! A process that says which files it knows is held to that when its disk is at rest: before it dies, unless
-//! that is in the middle of a step, and at the end. What it means to remove later is not asked: a file is gone or
-//! it is not, soon after the last failure of its disk.
+//! If a process lists the files that it knows, the list is compared with its idle disk before each
+//! crash between steps and at the end of the run. A file that the process intends to remove later
+//! counts as leaked too, except shortly after an I/O error.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
 use synod_port::files::FileName;
 
-/// Who hears that its disk failed has so long to try again.
+/// The time that a process gets to retry an operation after an I/O error.
 pub(super) const RETRIED_WITHIN: Span = Span::from_millis(1000);
 
-/// What came of looking.
+/// The results of the checks for leaked files.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Leftovers {
-    /// How often a disk was looked at.
+    /// The number of times that a disk was checked.
     pub looked: u64,
-    /// The first file that was left behind, and by whom.
+    /// The first leaked file, with its replica.
     pub first: Option<(Node, FileName)>,
 }

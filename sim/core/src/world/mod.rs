@@ -1,10 +1,42 @@
-//! The simulated world: everything that is not the subject.
+//! The simulated world: everything in a run except the system under test.
+//!
+//! [`World`](world::World) is the public interface. It is a thin generic shell around
+//! `Simulation`, which owns the parts below and handles one scheduled event at a time.
+//!
+//! | part | job |
+//! |---|---|
+//! | `RunConfig` | the plan, the system under test and its settings |
+//! | `SimContext` | time, event queue, random decisions, digest, counters and observer |
+//! | `Machines` | each replica's process, disk and clocks |
+//! | `Network` | links, message faults and sessions |
+//! | `Clients` | the workload, retries and the operation history |
+//! | `ClientChecks` | requests that liveness checks and audits make |
+//! | `Nemesis` | the faults that are in effect |
+//! | `Script` | progress through the scenario's script |
+//! | `Trackers` | leaders, accepts and durable slots, derived from messages and disks |
+//! | `Instrumentation` | replica state that the engine reports about itself |
+//! | `StorageChecks` | injected disk faults, unexplained halts and leaked files |
+//! | `AuditState` | sampling for the last-quorum audit and the fencing audit |
+//! | `CrashPointState` | the step that a crash point cuts short |
+//!
+//! Logic that needs one part is a method of that part. Event handlers that need several are in
+//! `simulation/`.
+//!
+//! # Invariants
+//!
+//! - A run is single-threaded, and a function of the plan, the system under test and the source of
+//!   random decisions.
+//! - The observer sees every event. It can end the run, but cannot influence it otherwise.
+//! - Instrumentation events never decide which replica a fault hits or when a script step
+//!   completes, so the digest is the same with and without instrumentation.
 
 pub mod agenda;
 pub mod audit;
+mod audit_state;
 pub mod bookmark;
 mod clients;
 pub mod clock;
+mod config;
 mod context;
 mod crash_point;
 mod digest;
@@ -20,13 +52,15 @@ mod network;
 mod overrides;
 pub mod pinging;
 pub mod pledge;
+mod script_messages;
 mod simulation;
+mod storage_checks;
 pub mod tally;
 mod trackers;
 pub mod watch;
 #[expect(
     clippy::module_inception,
-    reason = "the world itself is one file of the folder of its parts"
+    reason = "the file is named after its main type"
 )]
 pub mod world;
 

@@ -1,5 +1,5 @@
-//! Single decisions that go as they are told: which of them has come. And, where somebody wants to know,
-//! what the weather decided, told in the same words.
+//! Overrides, which force the fate of one message or disk operation, and the recording of random
+//! decisions in the same format.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,16 +10,17 @@ use synod_scenario::choices::overrides::{
     MessageName, Operation, OperationName, Override, Passage, Treatment,
 };
 
-/// Those of a plan, and how often what each names has come by.
+/// The overrides of a plan, and their progress.
 #[derive(Clone)]
 pub(super) struct Overrides {
     list: Arc<[Override]>,
+    /// For each override, the number of matching messages or operations so far.
     seen: Vec<u32>,
-    /// What was decided, if it is kept.
+    /// Present while decisions are recorded.
     kept: Option<Box<Kept>>,
 }
 
-/// What was decided so far, and how often each name, of which `nth` is 0 here, has come by.
+/// The recorded decisions, and the number of occurrences of each name, which gives the next `nth`.
 #[derive(Clone, Default)]
 struct Kept {
     decisions: Vec<Override>,
@@ -36,37 +37,37 @@ impl Overrides {
         }
     }
 
-    /// Keeps what is decided from now on.
+    /// Starts to record decisions.
     pub fn keep(&mut self) {
         self.kept = Some(Box::default());
     }
 
-    /// Whether what is decided is kept.
+    /// Returns whether decisions are recorded.
     #[inline]
     pub const fn keeps(&self) -> bool {
         self.kept.is_some()
     }
 
-    /// What was decided.
+    /// Stops the recording, and returns the recorded decisions.
     pub fn take_kept(&mut self) -> Vec<Override> {
         self.kept
             .take()
             .map_or_else(Vec::new, |kept| kept.decisions)
     }
 
-    /// A message was sent, and the weather dealt with it so.
+    /// Records the decisions about a message, if decisions are recorded.
     pub fn keep_passage(
         &mut self,
         (from, to): (Endpoint, Endpoint),
-        said: Option<&Description>,
+        description: Option<&Description>,
         passage: Passage,
     ) {
         let Some(kept) = &mut self.kept else { return };
         let name = MessageName {
             from,
             to,
-            kind: said.map(|said| said.kind.to_owned()),
-            slot: said.and_then(|said| said.slot),
+            kind: description.map(|message| message.kind.to_owned()),
+            slot: description.and_then(|message| message.slot),
             nth: 0,
         };
         let nth = kept.messages.entry(format!("{name:?}")).or_default();
@@ -75,7 +76,7 @@ impl Overrides {
         kept.decisions.push(Override::Message(name, passage));
     }
 
-    /// An operation was submitted, and is treated so.
+    /// Records the decisions about a disk operation, if decisions are recorded.
     #[inline]
     pub fn keep_treatment(&mut self, node: Node, operation: Operation, treatment: Treatment) {
         let Some(kept) = &mut self.kept else { return };
@@ -94,7 +95,8 @@ impl Overrides {
         self.list.is_empty()
     }
 
-    /// A message is sent: what becomes of it, if it was named.
+    /// Counts a message, and returns the combined overrides that name it. Calls `describe` only if
+    /// an override names the message's link.
     pub fn of_message(
         &mut self,
         from: Endpoint,
@@ -104,8 +106,8 @@ impl Overrides {
         let mut describe = Some(describe);
         let mut described = None;
         let mut found: Option<Passage> = None;
-        for (one, seen) in self.list.iter().zip(&mut self.seen) {
-            let Override::Message(name, passage) = one else {
+        for (entry, seen) in self.list.iter().zip(&mut self.seen) {
+            let Override::Message(name, passage) = entry else {
                 continue;
             };
             if (name.from, name.to) != (from, to) {
@@ -114,50 +116,48 @@ impl Overrides {
             if let Some(describe) = describe.take() {
                 described = describe();
             }
-            let said = described.as_ref();
-            let fits = name
-                .kind
-                .as_ref()
-                .is_none_or(|kind| said.is_some_and(|said| said.kind == kind))
-                && name
-                    .slot
-                    .is_none_or(|slot| said.is_some_and(|said| said.slot == Some(slot)));
-            if is_the_one(fits, seen, name.nth) {
+            let message = described.as_ref();
+            let has_kind = |kind| message.is_some_and(|message| message.kind == kind);
+            let has_slot = |slot| message.is_some_and(|message| message.slot == Some(slot));
+            let matches = name.kind.as_ref().is_none_or(has_kind) && name.slot.is_none_or(has_slot);
+            if is_the_one(matches, seen, name.nth) {
                 found = Some(found.unwrap_or_default().and(*passage));
             }
         }
         found
     }
 
-    /// An operation is submitted: how the disk treats it, if it was named.
+    /// Counts a disk operation, and returns the combined overrides that name it.
     pub fn of_operation(&mut self, node: Node, operation: Operation) -> Option<Treatment> {
         let mut found: Option<Treatment> = None;
-        for (one, seen) in self.list.iter().zip(&mut self.seen) {
-            let Override::Disk(name, treatment) = one else {
+        for (entry, seen) in self.list.iter().zip(&mut self.seen) {
+            let Override::Disk(name, treatment) = entry else {
                 continue;
             };
-            let fits = (name.node, name.operation) == (node, operation);
-            if is_the_one(fits, seen, name.nth) {
+            let matches = (name.node, name.operation) == (node, operation);
+            if is_the_one(matches, seen, name.nth) {
                 found = Some(found.unwrap_or_default().and(*treatment));
             }
         }
         found
     }
 
-    /// Those that have not come.
-    pub fn unmatched(&self) -> impl Iterator<Item = &Override> {
-        let both = self.list.iter().zip(&self.seen);
-        both.filter_map(|(one, seen)| (*seen < nth(one)).then_some(one))
+    /// Describes each override whose message or operation has not occurred.
+    pub fn unmatched(&self) -> Vec<String> {
+        let progress = self.list.iter().zip(&self.seen);
+        let unmatched = progress.filter(|(entry, seen)| **seen < nth(entry));
+        unmatched.map(|(entry, _)| entry.to_string()).collect()
     }
 }
 
-fn is_the_one(fits: bool, seen: &mut u32, nth: u32) -> bool {
-    *seen = seen.saturating_add(fits.into());
-    fits && *seen == nth
+/// Counts a match in `seen`, and returns whether it is the `nth`.
+fn is_the_one(matches: bool, seen: &mut u32, nth: u32) -> bool {
+    *seen = seen.saturating_add(matches.into());
+    matches && *seen == nth
 }
 
-const fn nth(one: &Override) -> u32 {
-    match one {
+const fn nth(entry: &Override) -> u32 {
+    match entry {
         Override::Message(name, _) => name.nth,
         Override::Disk(name, _) => name.nth,
     }

@@ -1,5 +1,5 @@
-//! The kernel alone: five hosts that ping each other through the real network path, with losses,
-//! copies and damage drawn for every message, and the digest.
+//! A benchmark of the simulator alone: five hosts that ping each other. Every message takes the
+//! normal path through the network, with its random faults and the digest.
 
 use std::sync::Arc;
 
@@ -15,19 +15,19 @@ use synod_scenario::plan::{
 use super::world::World;
 use crate::ping::Ping;
 
-/// What the hosts came to.
+/// The result of the benchmark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Pinged {
-    /// Messages that arrived.
+    /// The number of messages that arrived.
     pub delivered: u64,
-    /// Events handled.
+    /// The number of events that were handled.
     pub events: u64,
     /// The run's digest.
     pub digest: u64,
 }
 
-/// The workload of the benchmark, fixed: five hosts, exponential delays of 1 ms, 0.1 % of the
-/// messages lost, 0.1 % copied, 0.01 % damaged.
+/// Returns the benchmark's fixed plan: five hosts, exponential latency with a mean of 1 ms, 0.1%
+/// loss, 0.1% duplication and 0.01% corruption.
 pub fn plan(seed: u64) -> Plan {
     let none = Distribution::Constant(Span(0));
     Plan {
@@ -100,7 +100,7 @@ pub fn plan(seed: u64) -> Plan {
     }
 }
 
-/// Lets the hosts ping until so many messages have arrived.
+/// Runs the benchmark until `messages` messages have arrived.
 #[must_use]
 pub fn ping(seed: u64, messages: u64) -> Pinged {
     let plan = Arc::new(plan(seed));
@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn hosts_ping_and_nothing_grows() {
+    fn benchmark_is_deterministic_and_takes_about_one_event_per_message() {
         let pinged = ping(1, 20_000);
         assert_eq!(pinged.delivered, 20_000);
         assert!(pinged.events < 21_000, "{pinged:?}");

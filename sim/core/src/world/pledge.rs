@@ -1,36 +1,53 @@
-//! A promise or a vote that was picked for the fencing audit, and what it is put through.
+//! The fencing audit: does a promise fence out all older leaders, regardless of later faults?
+//!
+//! The run forks while a sampled promise ([`Pledge`]) is in flight from an acceptor to a candidate.
+//! In the fork, all faults end and one new fault ([`Trial`]) is applied. In most forks:
+//!
+//! 1. The candidate's messages are held back while clients write to the other replicas.
+//! 2. Those replicas lose power and restart, so that only their disks know the committed values.
+//! 3. The candidate's messages are released, and a client reads every key.
+//!
+//! No acknowledged write may be lost. An accept fences out older leaders too, so targeted audits
+//! also sample accepts.
+//!
+//! A fork assumes only an asynchronous network, disks that keep synced data, and kinds of fault
+//! that the plan contains. Every fork is therefore a run that could have happened.
 
 use synod_adapter::contract::Links;
-use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_port::files::Bytes;
 use synod_scenario::fault::{Fault, MessageFault};
 use synod_scenario::plan::Plan;
 
-/// What a pledge is put through. But for a bridge, what the candidate says is held back meanwhile.
+/// The fault with which the fencing audit tests a promise. "The acceptor" is the replica that
+/// sent the promise. Except under `Bridge`, the candidate is also isolated from the old leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Trial {
-    /// Nothing: whoever gave it goes on with the others.
+    /// No further fault: the acceptor continues with the other replicas.
     Time,
-    /// Whoever gave it loses its power, with all that it had not synced, and goes on with the
-    /// others.
+    /// The acceptor loses power and all unsynced data, and restarts.
     PowerLoss,
-    /// As before, and what it synced last rots while it has no power, with all copies of it.
+    /// Like `PowerLoss`, and the file that the acceptor synced last is corrupted, as are all copies
+    /// of that file.
     Rot,
-    /// The same, and the copies stay sound.
+    /// Like `Rot`, but the copies stay intact.
     OneRots,
-    /// Whoever gave it loses its disk, and goes on with an empty one.
+    /// The acceptor restarts with an empty disk.
     DiskLoss,
-    /// It comes twice, to a candidate that with whoever gave it is cut off from the others.
+    /// The promise is delivered twice, while the acceptor and the candidate are partitioned from
+    /// the other replicas.
     Twice,
-    /// Whoever led before ends what is under way, and is gone then.
+    /// The old leader finishes its open requests and is stopped. Only a bare quorum around the
+    /// candidate remains.
     Succession,
-    /// Whoever gave it hears the candidate and whoever led before, and they do not hear each other.
+    /// A partition separates the candidate from the old leader, and only the acceptor reaches both.
+    /// Both sides take writes, and then the candidate's side is stopped.
     Bridge,
 }
 
 impl Trial {
-    /// What becomes of whoever gave the pledge, or of the pledge.
+    /// Describes the fault as a verb phrase whose subject is the acceptor. Failure messages embed
+    /// the phrase, so it must not contain `(` or `:`.
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
@@ -45,104 +62,84 @@ impl Trial {
         }
     }
 
-    /// Whether whoever gave the pledge loses more than was not synced.
+    /// Returns whether the acceptor loses synced data.
     pub(super) const fn costs_a_copy(self) -> bool {
         matches!(self, Self::Rot | Self::OneRots | Self::DiskLoss)
     }
 
-    /// Whether in the end nobody is left but a quorum.
+    /// Returns whether only a bare quorum is running at the end.
     pub(super) const fn leaves_few(self) -> bool {
         matches!(self, Self::Succession | Self::Bridge)
     }
 
-    /// Those that are within the faults of the run, over links that keep so much.
+    /// Returns the faults that stay within the kinds of fault in `plan` and the guarantees of
+    /// `links`. The order matters, because a random draw indexes the list.
     pub(super) fn within(plan: &Plan, links: Links) -> Vec<Self> {
-        let rots = plan
-            .faults()
-            .any(|fault| matches!(fault, Fault::BitRot { .. } | Fault::SectorError { .. }));
-        let is_copy = |fault: &Fault| {
-            let fault = match fault {
-                Fault::Messages { fault, .. } => Some(fault),
-                _ => None,
-            };
-            matches!(fault, Some(MessageFault::Duplicate { .. }))
-        };
-        // Of three replicas two are a quorum, and nothing is wrong with leading them.
-        let copies = links == Links::Datagrams
-            && plan.cluster.replicas > 3
-            && (plan.network.duplicate > 0 || plan.faults().any(is_copy));
-        let loses = plan
-            .faults()
-            .any(|fault| matches!(fault, Fault::DiskLoss(_)));
-        let mut trials = vec![Self::PowerLoss, Self::Succession, Self::Time, Self::Bridge];
-        if loses {
-            trials.push(Self::DiskLoss);
+        let has = |is_kind: fn(&Fault) -> bool| plan.faults().any(is_kind);
+        let mut faults = vec![Self::PowerLoss, Self::Succession, Self::Time, Self::Bridge];
+        if has(|fault| matches!(fault, Fault::DiskLoss(_))) {
+            faults.push(Self::DiskLoss);
         }
-        if rots {
-            trials.extend([Self::Rot, Self::OneRots]);
+        if has(|fault| matches!(fault, Fault::BitRot { .. } | Fault::SectorError { .. })) {
+            faults.extend([Self::Rot, Self::OneRots]);
         }
-        if copies {
-            trials.push(Self::Twice);
+        let duplicates = plan.network.duplicate > 0
+            || has(|fault| match fault {
+                Fault::Messages { fault, .. } => matches!(fault, MessageFault::Duplicate { .. }),
+                _ => false,
+            });
+        // With three replicas, the acceptor and the candidate are a legitimate quorum.
+        if duplicates && links == Links::Datagrams && plan.cluster.replicas > 3 {
+            faults.push(Self::Twice);
         }
-        trials
+        faults
     }
 }
 
-/// What keeps out a leader.
+/// The kind of message that fences out older leaders.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Word {
-    /// A promise.
+    /// A promise (phase 1b).
     Promise,
-    /// A vote at a higher ballot.
+    /// An accept (phase 2b) at a higher ballot than that of an active leader.
     Vote,
 }
 
-/// A promise or a vote that was picked for an audit.
+/// A promise or an accept that was sampled for the fencing audit.
 #[derive(Clone, Debug)]
 pub struct Pledge {
-    /// Which of them.
+    /// The kind of the message.
     pub word: Word,
-    /// Who gave it.
+    /// The acceptor that sent the message.
     pub from: Node,
-    /// The candidate.
+    /// The candidate or leader that the message is for.
     pub to: Node,
-    /// What it is put through, each time from the beginning.
+    /// The faults to apply, each in a fork of its own.
     pub trials: Vec<Trial>,
-    /// As it was sent.
+    /// The message itself.
     pub(super) bytes: Bytes,
 }
 
-/// A pledge that is put through something, and whether it holds.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Fence {
-    /// Who gave it.
-    pub by: Node,
-    /// To whom it was given.
-    pub ballot: BallotPair,
-    /// Whoever gave it has voted for an older leader since.
-    pub fell: bool,
-}
-
 impl Pledge {
-    /// What was pledged to whom.
+    /// Describes the message, as in `r1 promised r2`.
     #[must_use]
     pub fn words(&self) -> String {
-        let pledged = match self.word {
+        let verb = match self.word {
             Word::Promise => "promised",
             Word::Vote => "voted for",
         };
-        format!("{} {pledged} {}", self.from, self.to)
+        format!("{} {verb} {}", self.from, self.to)
     }
 
-    /// What was pledged, and what it is put through.
+    /// Describes the message and `fault`, for the event log and failure messages.
     #[must_use]
-    pub fn story(&self, trial: Trial) -> String {
-        format!("{} and {}", self.words(), trial.words())
+    pub fn story(&self, fault: Trial) -> String {
+        format!("{} and {}", self.words(), fault.words())
     }
 
-    /// Who waits while the others go on.
-    pub(super) fn apart(&self, trial: Trial) -> Vec<Node> {
-        match trial {
+    /// Returns the replicas that `fault` isolates from the rest of the cluster.
+    pub(super) fn apart(&self, fault: Trial) -> Vec<Node> {
+        match fault {
             Trial::Twice => vec![self.from, self.to],
             _ => vec![self.to],
         }
@@ -155,7 +152,7 @@ mod tests {
     use crate::world::testing;
 
     #[test]
-    fn nothing_is_heard_twice_over_links_that_keep_it_from_that() {
+    fn promise_is_duplicated_only_on_datagram_links() {
         let mut plan = testing::plan(5);
         plan.network.duplicate = 1;
         let twice = |links| Trial::within(&plan, links).contains(&Trial::Twice);

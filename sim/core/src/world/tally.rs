@@ -1,5 +1,5 @@
-//! How often each fault kind took effect and each milestone was reached: what happened, never what
-//! was planned.
+//! The counters of a run: how often each kind of fault took effect, and how often each milestone
+//! was reached. They count actual effects, not planned faults.
 
 use synod_adapter::process::{Facts, Subject};
 use synod_reports::record::Costs;
@@ -13,10 +13,10 @@ macro_rules! counted {
         }
 
         impl $name {
-            /// All of them.
+            /// All variants, in the order of their declaration.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)+];
 
-            /// Its name in results.
+            /// Returns the name that results and scenarios use.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self {
@@ -24,97 +24,97 @@ macro_rules! counted {
                 }
             }
 
-            /// The one of that name.
+            /// Returns the variant that has `name`.
             #[must_use]
             pub fn named(name: &str) -> Option<Self> {
-                Self::ALL.iter().copied().find(|one| one.name() == name)
+                Self::ALL.iter().copied().find(|variant| variant.name() == name)
             }
         }
     };
 }
 
 counted! {
-    /// A fault that took effect.
+    /// An effect of a fault. A run counts how often each effect occurred.
     Effect {
-        /// A partition dropped a message.
+        /// A partition dropped a message, or blocked it on a session link.
         Partition = "partition",
         /// A clogged link held a message.
         Clog = "clog",
         /// A slow link delayed a message.
         SlowLink = "slow-link",
-        /// A message waited until its link had carried those before it.
+        /// A message waited behind earlier messages on a link with limited bandwidth.
         NetworkQueue = "network.queue",
-        /// The weather lost a message.
+        /// A background fault dropped a message, or forced its retransmission on a session link.
         NetworkLoss = "network.loss",
-        /// A second copy of a message, which the weather made, arrived.
+        /// A duplicate from a background fault was delivered.
         NetworkDuplicate = "network.duplicate",
-        /// A message that the weather damaged was delivered.
+        /// A message that a background fault had corrupted was delivered.
         NetworkCorrupt = "network.corrupt",
-        /// A fault lost a message.
+        /// A targeted fault dropped a message.
         Lose = "lose",
-        /// A second copy of a message, which a fault made, arrived.
+        /// A duplicate from a targeted fault was delivered.
         Duplicate = "duplicate",
-        /// A message that a fault damaged was delivered.
+        /// A targeted fault corrupted a message, which was delivered or, on an ordered link, dropped.
         Corrupt = "corrupt",
-        /// A fault delayed a message.
+        /// A targeted fault delayed a message.
         Delay = "delay",
-        /// A message came later because it was kept back.
+        /// A message arrived late because a targeted fault had held it back.
         HoldBack = "hold-back",
-        /// A message arrived after one that was sent later on its link.
+        /// A message arrived out of order on its link.
         Reorder = "reorder",
-        /// A session between two replicas that were both up ended.
+        /// A session between two running replicas broke.
         Disconnect = "disconnect",
         /// A running process was killed.
         Kill = "kill",
-        /// A running process lost its power.
+        /// A replica lost power while its process was running.
         PowerLoss = "power-loss",
-        /// Part of a write was lost, and part was kept.
+        /// Only part of a write survived a crash.
         TornWrite = "torn-write",
-        /// Data that was not synced was lost.
+        /// A power loss discarded an unsynced sector.
         LostSectors = "lost-sectors",
-        /// A name operation that was not synced was lost, or a removed name came back.
+        /// A power loss undid an unsynced creation, rename or removal of a file.
         LostNames = "lost-names",
-        /// A process died inside a step, between two of its outputs.
+        /// A process crashed between two outputs of one step.
         DiedInStep = "died-in-step",
-        /// A process died just before it did what was named.
+        /// A process crashed just before an output that matched a trigger.
         DiedAtMoment = "died-at-moment",
-        /// A process died while it recovered.
+        /// A process crashed during its recovery.
         DiedInRecovery = "died-in-recovery",
-        /// A replica did something because it was asked to lead.
+        /// A replica reacted to a `campaign` command.
         Campaign = "campaign",
-        /// A replica did something because it was asked for a snapshot.
+        /// A replica reacted to a `snapshot` command.
         Snapshot = "snapshot",
         /// An input was delayed because its process was paused.
         Pause = "pause",
-        /// The first step after a pause used a time from before it.
+        /// The first step after a pause used a clock reading from before the pause.
         StaleSample = "stale-sample",
-        /// A step took its time.
+        /// A step took simulated time.
         SlowCpu = "slow-cpu",
-        /// A sync failed.
+        /// An fsync of a file or of the directory failed.
         SyncFailure = "sync-failure",
-        /// A write failed.
+        /// A write, truncation, creation, rename or removal failed.
         WriteFailure = "write-failure",
-        /// A read failed.
+        /// A read or a directory listing failed.
         ReadFailure = "read-failure",
-        /// A disk operation found no space.
+        /// A disk operation failed for lack of space.
         DiskFull = "disk-full",
-        /// A disk operation took longer.
+        /// A disk operation had added latency.
         SlowDisk = "slow-disk",
-        /// A disk operation was held.
+        /// A stalled disk held back the completion of an operation.
         DiskStall = "disk-stall",
-        /// A synced sector was damaged.
+        /// A synced sector was corrupted.
         BitRot = "bit-rot",
         /// A sector became unreadable.
         SectorError = "sector-error",
-        /// A misdirected write came to light, at both its places.
+        /// A misdirected write became visible, at its intended and its actual location.
         MisdirectedWrite = "misdirected-write",
-        /// A disk with files on it was replaced by an empty one.
+        /// A disk that had files was replaced by an empty disk.
         DiskLoss = "disk-loss",
-        /// A process was stepped after its wall clock had jumped.
+        /// A process that reads the wall clock took a step after that clock had jumped.
         ClockJump = "clock-jump",
-        /// A process was stepped after its clocks' rate had changed.
+        /// A process took a step after the rate of its clocks had changed.
         ClockDrift = "clock-drift",
-        /// A single decision went as it was told.
+        /// An override matched a message or a disk operation.
         Override = "override",
         /// A write stayed in flight after its process was killed.
         LateWrites = "late-writes",
@@ -122,57 +122,57 @@ counted! {
 }
 
 counted! {
-    /// Something that a run should come by.
+    /// A coverage marker: a situation that some runs of a scenario should reach.
     Milestone {
-        /// A node leads that is not the one that led before.
+        /// A different replica became leader.
         LeaderChanged = "leader-changed",
-        /// A node asked the others to let it lead, at a ballot that was new for it.
+        /// A replica campaigned at a higher ballot than in any of its earlier campaigns.
         Campaigned = "campaigned",
-        /// A node acted as leader at a ballot at which it had not done so before.
+        /// A replica acted as leader at a new ballot.
         Elected = "elected",
-        /// A node acted as leader while one of a higher ballot was up.
+        /// A deposed replica still acted as leader while the leader of a higher ballot was running.
         TwoLeadersAlive = "two-leaders-alive",
-        /// A recovery cut a torn tail.
+        /// A recovery truncated a torn write at the end of the log.
         TornTailCut = "torn-tail-cut",
-        /// A recovery found chosen slots in its log.
+        /// A recovery found committed slots on disk.
         RecoveredWithLog = "recovered-with-log",
-        /// A message was delivered that an earlier boot of its sender had sent.
+        /// A message was delivered after its sender had restarted.
         StaleMessageDelivered = "stale-message-delivered",
-        /// A client tried a request again.
+        /// A client retried a request.
         ClientRetried = "client-retried",
-        /// A request went to two replicas at once.
+        /// A client sent a request to two replicas at once.
         ClientDuplicated = "client-duplicated",
         /// A client gave up on a request that may or may not have taken effect.
         UnknownOutcome = "unknown-outcome",
-        /// A request was refused for certain.
+        /// A request was refused in a way that proves that it had no effect.
         DefiniteRefusal = "definite-refusal",
-        /// A client opened a session after one was gone.
+        /// A client opened a new session after it had lost one.
         SessionReopened = "session-reopened",
-        /// A process took part again after a restart.
+        /// A replica became ready after a restart.
         Rejoined = "rejoined",
-        /// A process halted by its own will.
+        /// A process halted itself.
         Halted = "halted",
-        /// One that had done so was started, and halted again.
+        /// A replica that had halted was restarted, and halted again before it was ready.
         StayedHalted = "stayed-halted",
-        /// A replica that had forgotten less than it missed went on from a peer's snapshot.
+        /// A lagging replica installed a snapshot from a peer.
         SnapshotInstalled = "snapshot-installed",
-        /// One did so that had voted in slots that the snapshot does not cover.
+        /// A replica installed a snapshot while it had accepts in slots beyond the snapshot.
         InstalledBeforeVotes = "installed-before-votes",
-        /// A replica whose newest snapshot was damaged came back from the one before.
+        /// A replica whose newest snapshot was corrupt recovered from the previous snapshot.
         FellBack = "fell-back",
-        /// A snapshot that one replica had begun to send went on coming from another.
+        /// A snapshot transfer that one peer had started was continued by another peer.
         TransferResumed = "transfer-resumed",
-        /// A running replica found damage to one of its files, and replaced that.
+        /// A running replica found one of its files corrupt, and replaced it.
         DamageFound = "damage-found",
-        /// A replica whose log was damaged is a voter again.
+        /// A replica with a corrupt log finished its repair, and takes part in quorums again.
         Repaired = "repaired",
-        /// One is whose log had lost a durable vote of it, in a slot that is chosen.
+        /// A repair restored a committed slot in which the replica had lost a durable accept.
         LostVoteRepaired = "lost-vote-repaired",
     }
 }
 
 impl Milestone {
-    /// Whether runs of this subject can come by it at all.
+    /// Returns whether a run of `subject` can report this milestone at all.
     #[must_use]
     pub fn can_show(self, subject: &dyn Subject) -> bool {
         match self {
@@ -183,8 +183,8 @@ impl Milestone {
         }
     }
 
-    /// Whether facts alone tell of it, so that how often it is counted depends on whether a run
-    /// hears of them.
+    /// Returns whether only instrumentation events show this milestone, so that its count depends
+    /// on whether a run collects them.
     #[must_use]
     pub const fn is_seen_in_facts(self) -> bool {
         matches!(
@@ -205,7 +205,11 @@ impl Milestone {
 /// The counters of one run.
 #[derive(Clone, Debug)]
 pub(super) struct Tally {
-    /// What replicas did; who was answered is counted by `Service`.
+    /// The number of scheduled events that were handled.
+    pub events: u64,
+    /// The number of messages that replicas and clients received.
+    pub delivered: u64,
+    /// The messages and fsyncs of replicas. `Service` counts the acknowledged operations.
     pub costs: Costs,
     pub effects: [u64; Effect::ALL.len()],
     pub milestones: [u64; Milestone::ALL.len()],
@@ -214,10 +218,24 @@ pub(super) struct Tally {
 impl Default for Tally {
     fn default() -> Self {
         Self {
+            events: 0,
+            delivered: 0,
             costs: Costs::default(),
             effects: [0; Effect::ALL.len()],
             milestones: [0; Milestone::ALL.len()],
         }
+    }
+}
+
+impl Tally {
+    pub fn nonzero_effects(&self) -> impl Iterator<Item = (Effect, u64)> {
+        let counts = Effect::ALL.iter().copied().zip(self.effects);
+        counts.filter(|(_, count)| *count > 0)
+    }
+
+    pub fn nonzero_milestones(&self) -> impl Iterator<Item = (Milestone, u64)> {
+        let counts = Milestone::ALL.iter().copied().zip(self.milestones);
+        counts.filter(|(_, count)| *count > 0)
     }
 }
 
@@ -231,7 +249,7 @@ mod tests {
     use synod_scenario::value::Word;
 
     #[test]
-    fn messages_wait_for_milestones() {
+    fn hold_back_conditions_are_named_after_milestones() {
         for (name, until) in Until::WORDS {
             assert_eq!(
                 Milestone::named(name).is_none(),

@@ -1,4 +1,4 @@
-//! A small plan for tests, and a world that runs it.
+//! Small plans and worlds for tests.
 
 use std::sync::Arc;
 
@@ -11,12 +11,12 @@ pub(crate) use synod_scenario::plan::samples::{cut, plan, storm, with};
 
 use super::world::World;
 
-/// A world with `primary_copy` in it.
+/// Creates a world that runs the primary-copy engine.
 pub(super) fn world<O: Observer>(plan: Plan, observer: O) -> World<O> {
     world_of(&PrimaryCopy, plan, observer)
 }
 
-/// What replicas in such a plan are given.
+/// Returns the settings for the replicas of `plan`, with no injected bug.
 pub(super) fn setup(plan: &Plan, probe: ProbeLevel) -> Setup {
     Setup {
         cluster: 1,
@@ -27,7 +27,7 @@ pub(super) fn setup(plan: &Plan, probe: ProbeLevel) -> Setup {
     }
 }
 
-/// A world with this engine in it.
+/// Creates a world that runs `subject` with full instrumentation.
 pub(super) fn world_of<O: Observer>(
     subject: &'static dyn Subject,
     plan: Plan,
@@ -43,7 +43,7 @@ pub(super) fn world_of<O: Observer>(
     )
 }
 
-/// Seeds for what has to hold with each: 300, and more with `PROPTEST_CASES=10000`.
+/// Returns the seeds for a property test: 300, or more with `PROPTEST_CASES=10000`.
 pub(super) fn many_seeds() -> std::ops::Range<u64> {
     0..proptest::test_runner::Config::default()
         .cases

@@ -1,9 +1,10 @@
-//! What each replica's disk goes through, as windows that a death can fall into: an operation under
-//! way, and the time between one that is done and the next, for each class of files.
+//! Tracks the I/O windows in which a replica can crash, to measure the coverage of crash points.
 //!
-//! A class is a file's name without its number, so files are of the classes that a subject names
-//! them by. What is done to a name is of the file's class, and of the directory's, as its syncs are.
-//! What only reads is in no window. Whoever does not walk a run boundary by boundary watches nothing.
+//! Each class of files has its own sequence of windows. A window is either one operation in
+//! progress, or the gap between a completed operation and the next. Reads are ignored. Creating,
+//! renaming or removing a file counts for both the file's class and the directory.
+//!
+//! Only crash-point exploration enables this tracking.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,12 +14,12 @@ use synod_adapter::ids::Node;
 use synod_adapter::process::Output;
 use synod_port::files::{DiskOp, FileName, OpId};
 
-/// Files whose names differ in their number alone.
+/// A group of files that share their windows.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Class {
-    /// All names.
+    /// The directory, which holds the names of all files.
     Directory,
-    /// Files of this name.
+    /// The files whose names are this stem plus a number, such as `log-1` and `log-2` for `log`.
     Files(FileName),
 }
 
@@ -41,14 +42,15 @@ impl fmt::Display for Class {
     }
 }
 
-/// A part of a replica's time, as one class of its files sees it.
+/// A period in the I/O of one class of files.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Window {
-    /// Of which files.
+    /// The files concerned.
     pub class: Class,
-    /// From when this was asked for.
+    /// The operation that opens the window, or `None` for the boot.
     pub from: Option<&'static str>,
-    /// Until this was asked for, with the one before done; none: until that is done.
+    /// For the gap after `from` has completed, the next operation. `None` for the period in which
+    /// `from` is in progress.
     pub to: Option<&'static str>,
 }
 
@@ -62,67 +64,68 @@ impl fmt::Display for Window {
     }
 }
 
-/// What a replica asked for in a step.
+/// A summary of one output of a step.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Asked {
     /// A message to a replica, with a hash of its bytes.
     Send(Node, u64),
     /// A reply to a client, with a hash of its bytes.
     Reply(u16, u64),
-    /// An operation that changes what is on its disk.
+    /// An operation that modifies the disk.
     Change,
-    /// One that only reads.
+    /// An operation that only reads the disk.
     Read,
-    /// That something is known: nothing is done.
+    /// A notification without I/O: ready, a note or a halt.
     Nothing,
 }
 
-/// A step of a replica.
+/// A summary of one step of a replica.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Stepped {
-    /// Who.
+    /// The replica that took the step.
     pub node: Node,
-    /// What it asked for.
+    /// The outputs of the step, in order.
     pub asked: Vec<Asked>,
 }
 
-/// Where one class of files of one replica is.
+/// The latest operation on one class of files of one replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Place {
+    /// The name of the operation.
     from: Option<&'static str>,
-    /// It is under way.
+    /// The operation's id, while the operation is in progress.
     op: Option<OpId>,
 }
 
-/// What was seen of all replicas.
+/// The tracker of the I/O windows of all replicas.
 #[derive(Clone, Debug, Default)]
 pub struct Watch {
     places: BTreeMap<(Node, Class), Place>,
-    /// How often there was such a window.
+    /// The number of times that each window has occurred.
     pub seen: BTreeMap<Window, u64>,
-    /// Windows that have ended since they were last asked for, and whose they are.
+    /// The windows that have ended since the caller last cleared this list, with their replicas.
     pub ended: Vec<(Node, Window)>,
-    /// How often an operation that changes something was asked for, or ended.
+    /// The number of submissions and completions of operations that modify a disk.
     pub changes: u64,
-    /// The last step.
+    /// The most recent step of any replica.
     pub stepped: Option<Stepped>,
 }
 
 impl Watch {
     pub(super) fn stepped(&mut self, node: Node, outputs: &[Output]) {
-        let asked = |output: &Output| match output {
+        let summarise = |output: &Output| match output {
             Output::Send { to, bytes } => Asked::Send(*to, value_hash(bytes)),
             Output::Reply { to, bytes } => Asked::Reply(to.0, value_hash(bytes)),
             Output::Disk { what, .. } if change(what).is_some() => Asked::Change,
             Output::Disk { .. } => Asked::Read,
             Output::Ready | Output::Note(_) | Output::Halt { .. } => Asked::Nothing,
         };
-        let asked = outputs.iter().map(asked).collect();
+        let asked = outputs.iter().map(summarise).collect();
         self.stepped = Some(Stepped { node, asked });
     }
 
-    pub(super) fn submitted(&mut self, node: Node, op: OpId, what: &DiskOp) {
-        let Some((name, classes)) = change(what) else {
+    pub(super) fn submitted(&mut self, node: Node, op: OpId, request: &DiskOp) {
+        let Some((name, classes)) = change(request) else {
             return;
         };
         self.changes += 1;
@@ -131,26 +134,21 @@ impl Watch {
                 from: Some(name),
                 op: Some(op),
             };
-            let place = self.places.insert((node, class), next);
-            let place = place.unwrap_or(Place {
-                from: None,
+            if let Some(Place {
+                from: from @ Some(_),
                 op: None,
-            });
-            let window = |to| Window {
-                class,
-                from: place.from,
-                to,
-            };
-            if place.op.is_none() && place.from.is_some() {
-                self.end(node, window(Some(name)));
+            }) = self.places.insert((node, class), next)
+            {
+                let to = Some(name);
+                self.end(node, Window { class, from, to });
             }
         }
     }
 
     pub(super) fn completed(&mut self, node: Node, op: OpId) {
         let mut ended = Vec::new();
-        for ((whose, class), place) in &mut self.places {
-            if *whose == node && place.op == Some(op) {
+        for ((owner, class), place) in &mut self.places {
+            if *owner == node && place.op == Some(op) {
                 place.op = None;
                 ended.push(Window {
                     class: *class,
@@ -164,7 +162,7 @@ impl Watch {
     }
 
     pub(super) fn booted(&mut self, node: Node) {
-        self.places.retain(|(whose, _), _| *whose != node);
+        self.places.retain(|(owner, _), _| *owner != node);
     }
 
     fn end(&mut self, node: Node, window: Window) {
@@ -172,14 +170,14 @@ impl Watch {
         self.ended.push((node, window));
     }
 
-    /// The windows in which a replica is now; of one that is to end with the next operation, that
-    /// one is not known.
+    /// Returns the windows that `node` is in now. A gap has `"?"` as its `to`, because the next
+    /// operation is not yet known.
     pub fn open(&self, node: Node) -> impl Iterator<Item = Window> {
-        let mine = self
+        let places = self
             .places
             .iter()
-            .filter(move |((whose, _), _)| *whose == node);
-        mine.map(|((_, class), place)| Window {
+            .filter(move |((owner, _), _)| *owner == node);
+        places.map(|((_, class), place)| Window {
             class: *class,
             from: place.from,
             to: place.op.is_none().then_some("?"),
@@ -187,11 +185,11 @@ impl Watch {
     }
 }
 
-/// The name of what changes something on a disk, and the classes that it is of.
-fn change(what: &DiskOp) -> Option<(&'static str, [Option<Class>; 2])> {
+/// Returns the name of `request` and the classes that it modifies, or `None` for a read.
+fn change(request: &DiskOp) -> Option<(&'static str, [Option<Class>; 2])> {
     let of = |file: &FileName| [Some(Class::of(*file)), None];
     let named = |file: &FileName| [Some(Class::of(*file)), Some(Class::Directory)];
-    Some(match what {
+    Some(match request {
         DiskOp::List | DiskOp::Length(_) | DiskOp::Read { .. } => return None,
         DiskOp::Write { file, .. } => ("write", of(file)),
         DiskOp::Truncate { file, .. } => ("truncate", of(file)),
@@ -209,7 +207,7 @@ mod tests {
     use synod_adapter::ids::Client;
 
     #[test]
-    fn what_is_said_in_other_words_is_another_thing() {
+    fn outputs_with_different_bytes_have_different_summaries() {
         let send = |bytes: &[u8]| Output::Send {
             to: Node(1),
             bytes: bytes.into(),
@@ -221,7 +219,7 @@ mod tests {
         let mut watch = Watch::default();
         let outputs = [send(b"a"), send(b"b"), send(b"a"), reply(b"a"), reply(b"b")];
         watch.stepped(Node(0), &outputs);
-        let asked = watch.stepped.expect("a step").asked;
+        let asked = watch.stepped.expect("a step was recorded").asked;
         assert_eq!(asked[0], asked[2]);
         assert!(asked[0] != asked[1] && asked[3] != asked[4], "{asked:?}");
     }

@@ -1,126 +1,47 @@
-//! The simulated world: replicas, their disks and clocks, clients, the network between them, and
-//! one agenda that time jumps along.
+//! [`World`]: the public interface of the simulation.
 //!
-//! Single-threaded and deterministic: what happens is a function of the plan, the subject and the
-//! oracle. The observer is told of everything and changes nothing, except that it can end the run.
+//! The methods here are generic over the observer, so they are compiled once for each observer
+//! type. Keep them thin: logic belongs on `DynSimulation` or on one of its parts.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use synod_adapter::contract::Links;
-use synod_adapter::declared::Contract;
-use synod_adapter::fact::Fact;
-use synod_adapter::ids::{Client, FaultNumber, Node};
-use synod_adapter::process::{Output, Setup, Subject};
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::{Setup, Subject};
 use synod_adapter::time::{Instant, Span};
-use synod_check::trace::event::{Event, Outcome};
+use synod_check::trace::event::{Event, Sent};
 use synod_check::trace::observer::Observer;
 use synod_check::verdict::Failure;
-use synod_linearizability::history::operation::{Action, Call};
-use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
-use synod_scenario::fault::{Fault, Partition};
+use synod_reports::record::{Operations, Service};
+use synod_scenario::choices::Choices;
+use synod_scenario::choices::loose::Loose;
+use synod_scenario::choices::overrides::Override;
+use synod_scenario::choices::strike::{Blow, Strike};
 use synod_scenario::plan::Plan;
 
-use super::bookmark::Script;
-use super::clients::Clients;
-use super::clients::client::{Ask, Finished, Purpose};
-use super::clients::workload::Keys;
-use super::clock::Clock;
-use super::context::Stage;
-use super::crash_point::Cut;
-use super::disk::Disk;
-use super::due::{Due, Flight};
-use super::instrumentation::accepted_slots::Voted;
-use super::ledger::Ledger;
+use super::audit::Answered;
+use super::bookmark::Expecting;
+use super::clients::client::Purpose;
+use super::config::RunConfig;
+use super::ledger::{Ledger, Owed};
 use super::leftover::Leftovers;
-use super::machine::Machine;
-use super::nemesis::active::Active;
-use super::network::Network;
-use super::network::connections::Sessions;
-use super::pledge::{Fence, Pledge};
-use super::tally::Milestone;
-use super::trackers::accepts::Votes;
-use super::trackers::durability::Holders;
-use super::trackers::leaders::Roles;
+use super::pledge::{Pledge, Trial};
+use super::simulation::{DynSimulation, Simulation};
+pub use super::storage_checks::UnexplainedHalt;
+use super::tally::{Effect, Milestone};
 use super::watch::Watch;
 
-/// A replica that stopped by its own will, or took a file for damaged, without a reason that the ledger knows.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct UnexplainedHalt {
-    /// Who.
-    pub node: Node,
-    /// What it said.
-    pub reason: String,
-    /// Whether it blamed damage of its disk.
-    pub damaged: bool,
-}
-
-/// A world, watched by an observer.
+/// A simulated cluster: replicas with their disks and clocks, clients, the network and the faults.
+///
+/// Time jumps from one scheduled event to the next. The observer `O` receives a trace of everything
+/// that happens, and can end the run.
 pub struct World<O: Observer> {
-    pub(super) plan: Arc<Plan>,
-    pub(super) audit_plan: Arc<Plan>,
-    pub(super) subject: &'static dyn Subject,
-    pub(super) setup: Arc<Setup>,
-    /// What replicas are started with that have run before, if it differs.
-    pub(super) restarted: Option<Arc<Setup>>,
-    pub(super) stage: Stage<O>,
-    pub(super) network: Network,
-    /// If the subject's links are sessions.
-    pub(super) sessions: Option<Box<Sessions>>,
-    pub(super) machines: Vec<Machine>,
-    pub(super) clients: Clients,
-    pub(super) roles: Roles,
-    /// If a fault goes by them.
-    pub(super) votes: Option<Votes>,
-    /// If a fault, a step or an aimed audit goes by them, and the subject offers a reader.
-    pub(super) holders: Option<Box<Holders>>,
-    pub(super) active: Vec<Active>,
-    pub(super) script: Script,
-    pub(super) ledger: Ledger,
-    /// Clients from this one on belong to checks.
-    pub(super) readers: u16,
-    /// The fault phase is over.
-    pub(super) healed: bool,
-    pub(super) failure: Option<Failure>,
-    /// The first halt that the ledger did not excuse when it happened.
-    pub(super) unexplained: Option<UnexplainedHalt>,
-    /// Files that replicas have forgotten.
-    pub(super) leftovers: Leftovers,
-    /// Requests of checks that have ended.
-    pub(super) answers: Vec<Finished>,
-    pub(super) events: u64,
-    pub(super) delivered: u64,
-    /// What the planted bug did in boots that are over: (reached, triggered).
-    pub(super) bug: (u64, u64),
-    /// By node, the slots that it says it applied.
-    pub(super) applied: Vec<u64>,
-    /// By node, the slots in which it says it voted.
-    pub(super) voted: Vec<Voted>,
-    /// Slots that some node says are chosen.
-    pub(super) chosen: u64,
-    /// A promise or a vote that was picked for an audit.
-    pub(super) pledge: Option<Pledge>,
-    /// In a fork: what was pledged there.
-    pub(super) fence: Option<Fence>,
-    /// Campaigns that some node says it began.
-    pub(super) campaigns: u64,
-    /// Facts are wanted.
-    pub(super) watching: bool,
-    /// Nothing that facts tell of decides anything; they are for observers.
-    pub(super) blind: bool,
-    /// Audits are aimed.
-    pub(super) aims: bool,
-    /// A step that is to be cut short.
-    pub(super) cut: Option<Cut>,
-    /// What was said last before the blow, if that keeps out a leader.
-    pub(super) last_word: Option<Pledge>,
-    /// What disks go through, if somebody wants to know.
-    pub(super) watch: Option<Box<Watch>>,
-    pub(super) outputs: Vec<Output>,
-    pub(super) facts: Vec<Fact>,
+    sim: Simulation<O>,
 }
 
+/// Creating, running and copying.
 impl<O: Observer> World<O> {
-    /// A world at time 0: formatted disks, nobody booted yet.
+    /// Creates a world at time 0, with formatted disks and no running process.
     #[must_use]
     pub fn new(
         plan: Arc<Plan>,
@@ -129,427 +50,639 @@ impl<O: Observer> World<O> {
         choices: Box<dyn Choices>,
         observer: O,
     ) -> Self {
-        let kept = if plan.network.beyond_contract {
-            Contract::default()
-        } else {
-            Contract::of(subject)
-        };
-        let machines = (0..plan.cluster.replicas)
-            .map(|node| {
-                let clock = plan
-                    .clocks
-                    .get(usize::from(node))
-                    .copied()
-                    .unwrap_or_default();
-                let files = subject.format(&setup, Node(node));
-                let mut disk = Disk::formatted(&files, plan.disk.capacity);
-                disk.write_in_blocks_of(setup.knobs.block);
-                disk.set_reserving(plan.disk.reserve);
-                disk.keep(kept.disks);
-                Machine::with_disk(disk, Clock::new(clock, kept.clocks))
-            })
-            .collect();
-        let keys = Keys::of(&plan);
-        let audit_plan = Self::audit_plan_of(&plan);
-        let clients = clients(&plan);
-        let mut world = Self::with_machines(
-            plan,
-            subject,
-            Arc::new(setup),
-            choices,
-            observer,
-            machines,
-            keys,
-            clients,
-        );
-        world.audit_plan = audit_plan;
-        for node in 0..world.plan.cluster.replicas {
-            world.tell_names(usize::from(node));
-            let by = FaultNumber::NONE;
-            world.stage.agenda.push(Instant(0), Due::Boot { node, by });
-        }
-        for (index, timed) in world.plan.nemesis.iter().enumerate() {
-            world.stage.agenda.push(
-                timed.at,
-                Due::Nemesis(u32::try_from(index).expect("a plan has fewer faults")),
-            );
-        }
-        world.stage.agenda.push(Instant(0), Due::Script);
-        world.clients.begin(&mut world.stage);
+        let config = RunConfig::new(plan, subject, setup);
+        let mut world = Self::observing(Simulation::new(config, choices), observer);
+        world.sim_mut().start();
         world
     }
 
-    #[expect(
-        clippy::too_many_arguments,
-        reason = "a world is made of that many things, in two places"
-    )]
-    pub(super) fn with_machines(
-        plan: Arc<Plan>,
-        subject: &'static dyn Subject,
-        setup: Arc<Setup>,
-        choices: Box<dyn Choices>,
-        observer: O,
-        machines: Vec<Machine>,
-        keys: Keys,
-        readers: u16,
-    ) -> Self {
-        let clients = readers + 2;
-        let replicas = machines.len();
-        let network = Network::new(
-            replicas,
-            usize::from(clients),
-            plan.network.clone(),
-            (subject.links(), subject.reader()),
-        );
+    fn observing(sim: Simulation<()>, observer: O) -> Self {
         Self {
-            stage: Stage::new(&plan, choices, observer),
-            network,
-            sessions: (subject.links() == Links::Sessions)
-                .then(|| Box::new(Sessions::new(replicas))),
-            clients: Clients::new(&plan, subject, keys, clients),
-            roles: Roles::new(replicas, plan.cluster.knobs.election_timeout.1),
-            votes: plan
-                .goes_by_votes()
-                .then(|| Votes::new(plan.cluster.replicas, subject.reader())),
-            holders: subject
-                .reader()
-                .filter(|_| plan.goes_by_media())
-                .and_then(|reader| Holders::new(plan.cluster.replicas, reader))
-                .map(Box::new),
-            active: Vec::new(),
-            script: Script::default(),
-            ledger: Ledger::new(plan.cluster.replicas, subject.disk_failures_borne()),
-            readers,
-            healed: false,
-            failure: None,
-            unexplained: None,
-            leftovers: Leftovers::default(),
-            answers: Vec::new(),
-            events: 0,
-            delivered: 0,
-            bug: (0, 0),
-            applied: vec![0; replicas],
-            voted: vec![Voted::default(); replicas],
-            chosen: 0,
-            pledge: None,
-            fence: None,
-            campaigns: 0,
-            watching: setup.probe.tells_facts(),
-            blind: !setup.probe.tells_facts(),
-            aims: false,
-            cut: None,
-            last_word: None,
-            watch: None,
-            outputs: Vec::new(),
-            facts: Vec::new(),
-            audit_plan: plan.clone(),
-            plan,
-            subject,
-            restarted: setup.after_restart().map(Arc::new),
-            setup,
-            machines,
+            sim: sim.with_observer(observer),
         }
     }
 
-    /// Handles the next entry of the agenda. False when there is none, or the run has ended.
+    pub(super) fn sim(&self) -> &DynSimulation<'_> {
+        &self.sim
+    }
+
+    pub(super) fn sim_mut(&mut self) -> &mut DynSimulation<'_> {
+        &mut self.sim
+    }
+
+    /// Handles the next scheduled event. Returns false if there is none or the run has ended.
     pub fn advance(&mut self) -> bool {
-        if self.has_ended() {
-            return false;
-        }
-        let Some((at, due)) = self.stage.agenda.pop() else {
-            return false;
-        };
-        self.stage.now = at;
-        self.events += 1;
-        match due {
-            Due::Deliver(flight) => self.deliver(flight),
-            Due::Disk {
-                node,
-                boot,
-                ticket,
-                op,
-                kind,
-            } => self.disk_ends(node.into(), boot, ticket, op, kind),
-            Due::Wake { node, boot } => self.wake(node.into(), boot),
-            Due::Step { node, boot } => self.step_ends(node.into(), boot),
-            Due::Boot { node, by } => self.boot_is_due(node.into(), by),
-            Due::LateWrite(node, ticket) => self.machines[usize::from(node.0)].disk.land(ticket),
-            Due::Commands(node) => self.deliver_commands(node.0.into()),
-            Due::Session(due) => self.session_is_due(due),
-            Due::Client(client) => self
-                .clients
-                .on_wake(&mut self.stage, &mut self.network, client),
-            Due::Nemesis(index) if !self.healed => {
-                let plan = self.plan.clone();
-                let timed = &plan.nemesis[index as usize];
-                self.comes_by_itself(timed.number, &timed.fault, Some(timed.hold));
-            }
-            Due::Nemesis(_) => {}
-            Due::FaultEnds(number) => self.end_fault(number),
-            Due::Script => self.script.tick = true,
-        }
-        if !self.clients.finished.is_empty() {
-            self.sort_answers();
-        }
-        if self.script.is_hot() {
-            self.follow_script();
-        }
-        true
+        self.sim_mut().advance()
     }
 
-    /// Runs until the agenda is empty, the run has ended, or nothing is due at or before this time;
-    /// the clock then shows this time.
+    /// Handles all events up to and including `end`, and then sets the time to `end`. Stops early
+    /// if the run ends.
     pub fn run_until(&mut self, end: Instant) {
-        while self.next_at().is_some_and(|at| at <= end) {
-            if !self.advance() {
-                return;
-            }
-        }
-        self.stage.now = self.stage.now.max(end);
+        self.sim_mut().run_until(end);
     }
 
-    /// A copy that goes on independently and, left alone, in the same way; none when the subject
-    /// cannot be copied.
+    /// Returns an independent copy that continues identically, or `None` if the processes of the
+    /// system under test cannot be copied.
     #[must_use]
     pub fn fork(&self) -> Option<Self> {
-        Some(Self {
-            plan: self.plan.clone(),
-            audit_plan: self.audit_plan.clone(),
-            subject: self.subject,
-            setup: self.setup.clone(),
-            restarted: self.restarted.clone(),
-            stage: self.stage.fork(),
-            network: self.network.clone(),
-            sessions: self.sessions.clone(),
-            machines: self
-                .machines
-                .iter()
-                .map(Machine::fork)
-                .collect::<Option<_>>()?,
-            clients: self.clients.clone(),
-            roles: self.roles.clone(),
-            votes: self.votes.clone(),
-            holders: self.holders.clone(),
-            active: self.active.clone(),
-            script: self.script.clone(),
-            ledger: self.ledger.clone(),
-            failure: self.failure.clone(),
-            unexplained: self.unexplained.clone(),
-            answers: self.answers.clone(),
-            applied: self.applied.clone(),
-            voted: self.voted.clone(),
-            last_word: self.last_word.clone(),
-            watch: self.watch.clone(),
-            outputs: Vec::new(),
-            facts: Vec::new(),
-            pledge: None,
-            ..*self
-        })
+        Some(Self::observing(self.sim().fork()?, self.observer().clone()))
     }
 
-    /// From here on the oracle answers otherwise. A branch is named by (events, salt).
+    /// Changes all later random decisions. The number of handled events and `salt` identify the
+    /// branch.
     pub fn branch(&mut self, salt: u64) {
-        self.stage.choices = self.stage.choices.branch(salt);
+        self.sim_mut().branch(salt);
     }
 
-    /// Plants a network that ignores its weather.
+    /// Ends the fault phase.
+    ///
+    /// The workload stops, all faults end, background network faults drop to at most 0.1% each,
+    /// and the replicas of `core` restart. The other replicas stay down or partitioned for the rest
+    /// of the run, as the plan specifies.
+    pub fn heal_core(&mut self, core: &[Node]) {
+        self.sim_mut().end_fault_phase(core);
+    }
+
+    /// Tells the observer that the cluster has been free of faults for a long time.
+    pub fn lull(&mut self) {
+        self.sim_mut().ctx.emit(&Event::Lull);
+    }
+
+    /// Drops each process that panics when it is queried. Returns whether there was such a process.
+    ///
+    /// Call this after a step has panicked. The process may be inconsistent, and a second panic
+    /// while collecting statistics would hide the first.
+    pub fn forget_the_torn(&mut self) -> bool {
+        self.sim.machines.drop_poisoned_processes()
+    }
+
+    /// Disables the background network faults, to test that their absence is noticed.
     #[cfg(test)]
     pub(crate) fn ignore_weather(&mut self) {
-        self.network.calm(0);
+        self.sim.network.calm(0);
+    }
+}
+
+/// Configuration.
+impl<O: Observer> World<O> {
+    /// Returns the system under test.
+    #[must_use]
+    pub const fn subject(&self) -> &'static dyn Subject {
+        self.sim.config.subject
     }
 
-    #[inline]
-    fn deliver(&mut self, flight: Flight) {
-        if !self.network.gets_out(&mut self.stage, &flight) {
-            return;
-        }
-        if flight.to.0 < self.stage.replicas {
-            let node = usize::from(flight.to.0);
-            if !self.network.keeps_order(&flight) {
-                self.message_for(node, flight);
-                return;
-            }
-            let link = flight.link;
-            self.network.has_come(&mut self.stage, flight);
-            while let Some(flight) = self.network.next_in_order(link) {
-                self.message_for(node, flight);
-            }
-            return;
-        }
-        self.delivered += 1;
-        self.network.delivered(&mut self.stage, &flight);
-        self.note_boot(&flight);
-        let from = Node(u8::try_from(flight.from.0).expect("clients hear replicas only"));
-        let client = flight.to.0 - self.stage.replicas;
-        if let Some(node) = self.clients.on_reply(
-            &mut self.stage,
-            &mut self.network,
-            client,
-            from,
-            &flight.bytes,
-        ) {
-            self.roles.answered(node);
-        }
+    /// Returns the settings with which processes are created.
+    #[must_use]
+    pub fn setup(&self) -> &Setup {
+        &self.sim.config.setup
     }
 
-    /// Counts a message that an earlier boot of its sender sent.
-    pub(super) fn note_boot(&mut self, flight: &Flight) {
-        if flight.from.0 < self.stage.replicas
-            && self.machines[usize::from(flight.from.0)].boot != flight.boot
-        {
-            self.stage.reached(Milestone::StaleMessageDelivered);
-        }
+    /// Returns the observer.
+    #[must_use]
+    pub const fn observer(&self) -> &O {
+        &self.sim.ctx.observer
     }
 
-    fn sort_answers(&mut self) {
-        for finished in std::mem::take(&mut self.clients.finished) {
-            match finished.purpose {
-                Purpose::Script(_) | Purpose::Value => self.script.answers.push(finished),
-                Purpose::Progress | Purpose::Audit => self.answers.push(finished),
-                Purpose::Workload => {}
-            }
-        }
-        self.script.tick |= !self.script.answers.is_empty();
+    /// Returns the observer, for example to run its end-of-run checks.
+    pub const fn observer_mut(&mut self) -> &mut O {
+        &mut self.sim.ctx.observer
     }
 
-    /// No client gives up what it has under way before then.
-    pub fn wait_until(&mut self, then: Instant) {
-        self.clients.wait_until(then);
+    /// Returns whether faults may violate the engine's assumptions about links, disks or clocks.
+    #[must_use]
+    pub fn goes_beyond_contract(&self) -> bool {
+        self.sim.config.exceeds_fault_model()
     }
 
-    /// Requests of the workload that are under way.
+    /// Keeps instrumentation events from affecting the verdict. The observer still receives them.
+    pub const fn judge_without_facts(&mut self) {
+        self.sim.instrumentation.exclude_from_checks();
+    }
+
+    /// Returns whether the verdict is independent of instrumentation events.
+    #[must_use]
+    pub const fn judges_without_facts(&self) -> bool {
+        !self.sim.instrumentation.is_checked()
+    }
+
+    /// Sets which expectations of the script can fail the run.
+    pub const fn judge_expectations(&mut self, which: Expecting) {
+        self.sim.script.expecting = which;
+    }
+
+    /// Starts to record the random decisions about messages and disk operations.
+    pub fn keep_decisions(&mut self) {
+        self.sim.ctx.overrides.keep();
+    }
+
+    /// Stops the recording, and returns overrides that reproduce the recorded decisions.
+    pub fn take_decisions(&mut self) -> Vec<Override> {
+        self.sim.ctx.overrides.take_kept()
+    }
+
+    /// Describes each override of the plan whose message or disk operation has not occurred.
+    #[must_use]
+    pub fn unmatched(&self) -> Vec<String> {
+        self.sim.ctx.overrides.unmatched()
+    }
+}
+
+/// The progress of the run, and its counters.
+impl<O: Observer> World<O> {
+    /// Returns the true simulated time.
+    #[must_use]
+    pub const fn now(&self) -> Instant {
+        self.sim.ctx.now
+    }
+
+    /// Returns the time of the next scheduled event.
+    #[must_use]
+    pub fn next_at(&self) -> Option<Instant> {
+        self.sim.ctx.queue.next_at()
+    }
+
+    /// Returns whether the observer has ended the run or an expectation has failed.
+    #[must_use]
+    pub const fn has_ended(&self) -> bool {
+        self.sim.has_ended()
+    }
+
+    /// Returns the failed expectation of the script, if there is one.
+    #[must_use]
+    pub const fn failure(&self) -> Option<&Failure> {
+        self.sim.script.failure.as_ref()
+    }
+
+    /// Returns whether every step of the script is complete, including background requests.
+    #[must_use]
+    pub fn script_is_done(&self) -> bool {
+        self.sim.script.is_done(&self.sim.config.plan)
+    }
+
+    /// Returns the number of started script steps whose expectation is enforced.
+    #[must_use]
+    pub const fn expectations_judged(&self) -> u64 {
+        self.sim.script.judged
+    }
+
+    /// Returns whether the fault phase is over.
+    #[must_use]
+    pub const fn is_healed(&self) -> bool {
+        self.sim.nemesis.is_healed()
+    }
+
+    /// Returns the digest of the run so far.
+    #[must_use]
+    pub const fn digest(&self) -> u64 {
+        self.sim.ctx.digest.value()
+    }
+
+    /// Returns the number of scheduled events that were handled.
+    #[must_use]
+    pub const fn events(&self) -> u64 {
+        self.sim.ctx.counters.events
+    }
+
+    /// Returns the number that the next trace event will have.
+    #[must_use]
+    pub const fn number(&self) -> u64 {
+        self.sim.ctx.next_trace_number
+    }
+
+    /// Returns the number of messages that replicas and clients have received.
+    #[must_use]
+    pub const fn delivered(&self) -> u64 {
+        self.sim.ctx.counters.delivered
+    }
+
+    /// Returns the `Sent` event numbers of the messages that are neither delivered nor dropped yet.
+    pub(crate) fn messages_in_flight(&self) -> BTreeSet<u64> {
+        self.sim().messages_in_flight()
+    }
+
+    /// Returns the fault counters and the milestone counters that are not zero.
+    pub fn counters(
+        &self,
+    ) -> (
+        impl Iterator<Item = (Effect, u64)> + '_,
+        impl Iterator<Item = (Milestone, u64)> + '_,
+    ) {
+        let counters = &self.sim.ctx.counters;
+        (counters.nonzero_effects(), counters.nonzero_milestones())
+    }
+
+    /// Returns how often faults had `effect`.
+    #[must_use]
+    pub const fn effects(&self, effect: Effect) -> u64 {
+        self.sim.ctx.counters.effects[effect as usize]
+    }
+
+    /// Returns how often each fault of the plan took effect. A fault without an effect is absent.
+    pub(crate) fn effects_by_fault(&self) -> BTreeMap<FaultNumber, u64> {
+        self.sim.ctx.fault_counts.counts().clone()
+    }
+
+    /// Returns how often `milestone` was reached.
+    #[must_use]
+    pub const fn milestones(&self, milestone: Milestone) -> u64 {
+        self.sim.ctx.counters.milestones[milestone as usize]
+    }
+
+    /// Returns how often a process has halted itself.
+    #[must_use]
+    pub const fn halts(&self) -> u64 {
+        self.milestones(Milestone::Halted)
+    }
+
+    /// Returns the number of campaigns that instrumentation events have reported.
+    #[must_use]
+    pub const fn campaigns(&self) -> u64 {
+        self.sim.instrumentation.campaigns
+    }
+
+    /// Returns how often the injected bug was reached, and how often it was triggered.
+    #[must_use]
+    pub fn bug(&self) -> (u64, u64) {
+        let counts = self.sim.machines.bug_counts();
+        (counts.reached, counts.triggered)
+    }
+
+    /// Returns the bytes that count against the run's memory limit. The observer does not count.
+    #[must_use]
+    pub fn accounted_bytes(&self) -> u64 {
+        self.sim().accounted_bytes()
+    }
+
+    /// Returns the replica whose process and disk account for the most memory, and their bytes.
+    #[must_use]
+    pub fn heaviest(&self) -> Option<(Node, u64)> {
+        self.sim.machines.largest_by_memory()
+    }
+
+    /// Starts to track accepts, so that [`World::features`] reflects which replicas lag.
+    pub fn heeds_votes(&mut self) {
+        self.sim.trackers.enable_accepts(&self.sim.config);
+    }
+
+    /// Replaces `features` by the coverage features of the current state, as sorted, distinct
+    /// hashes. A message counts as late if it will arrive more than `usual_delay` from now.
+    pub fn features(&self, usual_delay: Span, features: &mut Vec<u64>) {
+        self.sim().features(usual_delay, features);
+    }
+}
+
+/// Clients.
+impl<O: Observer> World<O> {
+    /// Returns the number of operations in the history.
+    #[must_use]
+    pub const fn operations(&self) -> u64 {
+        self.sim.clients.invoked
+    }
+
+    /// Returns the counts of the workload's operations, for each kind that was sent at least once.
+    #[must_use]
+    pub fn operations_by_kind(&self) -> BTreeMap<String, Operations> {
+        self.sim.clients.operations_by_kind()
+    }
+
+    /// Returns the number of operations that were acknowledged.
+    #[must_use]
+    pub const fn acknowledged(&self) -> u64 {
+        self.sim.clients.acknowledged
+    }
+
+    /// Returns the number of open requests of the workload.
     #[must_use]
     pub fn under_way(&self) -> usize {
-        self.clients.open_for(Purpose::Workload)
+        self.sim.clients.open_for(Purpose::Workload)
     }
 
-    /// Each client of the workload writes once, within so long.
-    pub fn ask_progress(&mut self, patience: Span) -> usize {
-        self.answers.clear();
-        for client in &self.clients.workers() {
-            self.clients
-                .ask_write(&mut self.stage, &mut self.network, *client, patience);
-        }
-        self.clients.open_for(Purpose::Progress)
+    /// Returns the acknowledgements of open requests that replicas have sent and clients have not
+    /// received.
+    #[must_use]
+    pub fn sent(&self) -> Vec<Sent> {
+        self.sim.clients.sent(self.sim().ctx.stamp())
     }
 
-    /// A client that has asked nothing before reads every key, within so long.
-    pub fn ask_for_every_key(&mut self, patience: Span) -> usize {
-        self.answers.clear();
-        let reader = self.reader(1);
-        for key in self.clients.keys.names.clone().iter() {
-            let call = Call {
-                key: key.clone(),
-                action: Action::Get,
-            };
-            let ask = Ask {
-                client: reader,
-                call,
-                purpose: Purpose::Audit,
-                patience,
-                takes_no: false,
-            };
-            self.clients.ask(&mut self.stage, &mut self.network, ask);
-        }
-        self.clients.keys.names.len()
+    /// Returns the latencies that clients have seen so far, and the costs of serving them.
+    #[must_use]
+    pub fn service(&self) -> Service {
+        let costs = &self.sim.ctx.counters.costs;
+        self.sim.clients.service.record(self.now(), costs)
     }
 
-    /// What a check asked and nobody answered, because a session was gone, is asked anew, within so
-    /// long.
-    pub fn ask_again(&mut self, patience: Span) {
-        let lost: Vec<Finished> = self
-            .answers
-            .extract_if(.., |finished| {
-                !matches!(finished.outcome, Outcome::Ok { .. })
-            })
-            .collect();
-        for Finished {
-            client,
-            purpose,
-            call,
-            ..
-        } in lost
-        {
-            match purpose {
-                Purpose::Progress => {
-                    self.clients
-                        .ask_write(&mut self.stage, &mut self.network, client, patience)
-                }
-                Purpose::Audit => {
-                    self.clients.ask(
-                        &mut self.stage,
-                        &mut self.network,
-                        Ask {
-                            client,
-                            call,
-                            purpose,
-                            patience,
-                            takes_no: false,
-                        },
-                    );
-                }
-                Purpose::Workload | Purpose::Script(_) | Purpose::Value => {}
-            }
-        }
+    /// Keeps the open requests of the workload from timing out before `deadline`. From now on,
+    /// retries go to the replicas in round-robin order.
+    pub fn wait_until(&mut self, deadline: Instant) {
+        self.sim.clients.wait_until(deadline);
     }
 
-    /// One of the two clients beyond those of the plan.
-    pub(super) fn reader(&self, which: u16) -> Client {
-        Client(self.readers + which)
+    /// Starts a round of check requests in which each active client writes once. Returns the
+    /// number of open writes.
+    pub fn ask_progress(&mut self, timeout: Span) -> usize {
+        self.sim_mut().start_writes(timeout)
     }
 
-    /// Tells whoever watches that all has been well for long.
-    pub fn lull(&mut self) {
-        self.stage.emit(&Event::Lull);
+    /// Starts a round of check requests in which a client outside the workload reads every key.
+    /// Returns the number of keys.
+    pub fn ask_for_every_key(&mut self, timeout: Span) -> usize {
+        self.sim_mut().start_reads(timeout)
     }
 
-    /// Whatever clients still wait for stays unknown.
+    /// Repeats the check requests of this round that ended without success, as after a lost session.
+    pub fn ask_again(&mut self, timeout: Span) {
+        self.sim_mut().retry_check_requests(timeout);
+    }
+
+    /// Returns how many check requests of this round succeeded, and how many ended without success.
+    #[must_use]
+    pub fn answered(&self) -> (usize, usize) {
+        let checks = &self.sim.client_checks;
+        (checks.succeeded(), checks.unsuccessful())
+    }
+
+    /// Runs until `requests` check requests have ended, or no event is due by `end`. Returns false
+    /// if the run ends or uses up its event budget first.
+    pub fn run_until_answered(&mut self, requests: usize, end: Instant) -> bool {
+        self.sim_mut().run_until_finished(requests, end)
+    }
+
+    /// Stops the workload, and ends all open requests with an unknown outcome.
     pub fn close_clients(&mut self) {
-        self.clients.close(&mut self.stage);
+        let sim = self.sim_mut();
+        sim.clients.close(&mut sim.ctx);
+    }
+}
+
+/// The health of replicas and their disks.
+impl<O: Observer> World<O> {
+    /// Returns whether all of `nodes` have finished their recovery and are not paused.
+    #[must_use]
+    pub fn are_ready(&self, nodes: &[Node]) -> bool {
+        self.sim.machines.are_serving(nodes)
     }
 
-    /// What was picked for the fencing audit since this was last asked.
-    pub const fn take_pledge(&mut self) -> Option<Pledge> {
-        self.pledge.take()
+    /// Describes each of `nodes` that is not ready or has not applied all committed slots. Slots
+    /// are compared only if checks use instrumentation events.
+    #[must_use]
+    pub fn behind(&self, nodes: &[Node]) -> Vec<String> {
+        self.behind_of(nodes, self.sim.instrumentation.committed)
     }
 
-    /// Whether an acknowledgement was picked for an audit since this was last asked.
+    /// Describes each of `nodes` that is not ready or has applied fewer than `slots` slots.
+    #[must_use]
+    pub fn behind_of(&self, nodes: &[Node], slots: u64) -> Vec<String> {
+        self.sim().describe_lagging(nodes, slots)
+    }
+
+    /// Like [`World::behind`], but ignores the missing slots of a replica that has no link to any
+    /// replica from which its engine would catch up.
+    #[must_use]
+    pub fn owing(&self, nodes: &[Node]) -> Vec<String> {
+        self.sim().describe_lagging_after_heal(nodes)
+    }
+
+    /// Returns the first replica whose deadline is now or in the past.
+    #[must_use]
+    pub fn restless(&self) -> Option<Node> {
+        self.sim.machines.first_overdue(self.now())
+    }
+
+    /// Returns whether `node` reports that it is repairing its log, and so stays out of quorums.
+    #[must_use]
+    pub fn repairs(&self, node: Node) -> bool {
+        self.sim.instrumentation.is_repairing(node)
+    }
+
+    /// Returns the replicas that have halted because they found their disk corrupt.
+    pub fn distrustful(&self) -> impl Iterator<Item = Node> + '_ {
+        self.sim.machines.halted_on_corruption()
+    }
+
+    /// Returns the first halt that no injected fault explained at the time.
+    ///
+    /// Injected corruption explains any halt. I/O errors in the same boot, beyond the number that
+    /// the engine tolerates, explain a halt that does not blame corruption.
+    #[must_use]
+    pub const fn unexplained_halt(&self) -> Option<&UnexplainedHalt> {
+        self.sim.storage_checks.unexplained_halt.as_ref()
+    }
+
+    /// Names the replicas that received a `NoSpace` error within the last second, as a note for a
+    /// failure message.
+    pub(crate) fn full_disks(&self) -> Option<String> {
+        self.sim.machines.describe_full_disks(self.now())
+    }
+
+    /// Checks all replicas for leaked files, and returns the results of all checks so far.
+    pub fn leftovers(&mut self) -> Leftovers {
+        self.sim_mut().check_all_for_leaked_files()
+    }
+
+    /// Returns the record of injected disk faults.
+    #[must_use]
+    pub const fn ledger(&self) -> &Ledger {
+        &self.sim.storage_checks.injected
+    }
+
+    /// Updates [`World::ledger`] with the corruption that has been overwritten or removed since.
+    pub fn settle_ledger(&mut self) {
+        self.sim_mut().refresh_injected_corruption();
+    }
+
+    /// Returns whether any disk was ever corrupted or lost.
+    #[must_use]
+    pub fn was_damaged(&self) -> bool {
+        self.ledger().was_damaged()
+    }
+
+    /// Returns whether the disk of `node` was ever corrupted or lost.
+    #[must_use]
+    pub fn has_suffered(&self, node: Node) -> bool {
+        self.ledger().has_suffered(node)
+    }
+}
+
+/// The [last-quorum audit](super::audit).
+impl<O: Observer> World<O> {
+    /// Makes audits far more frequent, and aims them at suspicious points.
+    ///
+    /// Black-box checks see an internal error late or never. With this setting, every
+    /// acknowledgement that no quorum has on disk is audited, and the fencing audit tests more
+    /// promises as well as accepts. An audit's verdict still rests only on responses to clients.
+    pub fn aim_audits(&mut self) {
+        self.sim_mut().enable_targeted_audits();
+    }
+
+    /// Returns whether an acknowledgement was picked for an audit since the last call.
     pub const fn take_audit(&mut self) -> bool {
-        std::mem::replace(&mut self.clients.audit_due, false)
+        std::mem::replace(&mut self.sim.audits.quorum_audit_due, false)
+    }
+
+    /// Returns the minimal quorums that the system under test declares.
+    #[must_use]
+    pub fn quorums(&self) -> Vec<Vec<Node>> {
+        self.subject().quorums(self.setup())
+    }
+
+    /// Returns the guarantee that `quorum` must give on its own, given the injected corruption.
+    #[must_use]
+    pub fn owed(&self, quorum: &[Node]) -> Owed {
+        self.ledger().owed(quorum)
+    }
+
+    /// Returns a fork in which all replicas have lost power and all unsynced data, and only `nodes`
+    /// are about to boot.
+    #[must_use]
+    pub fn without_power<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
+        let (fork, losses) = self.sim().fork_with_outage(nodes);
+        let mut fork = World::observing(fork, auditor);
+        fork.sim_mut().start_after_outage(nodes, &losses);
+        fork
+    }
+
+    /// Like [`World::without_power`], and also runs the recoveries.
+    #[cfg(test)]
+    pub fn after_power_loss<A: Observer>(&self, nodes: &[Node], auditor: A) -> World<A> {
+        let mut fork = self.without_power(nodes, auditor);
+        fork.come_back();
+        fork
+    }
+
+    /// Runs until the restarted replicas are ready, for at most half the minimum election timeout.
+    /// No election can start in that time.
+    pub fn come_back(&mut self) {
+        self.sim_mut().run_recoveries();
+    }
+
+    /// Returns a fork in which only `quorum` is running, or `None` if processes cannot be copied.
+    #[must_use]
+    pub fn left_alone(&self, quorum: &[Node]) -> Option<Self> {
+        let mut fork = self.fork()?;
+        fork.sim_mut().start_quorum_fork(quorum);
+        Some(fork)
+    }
+
+    /// Permanently stops the replicas outside `quorum`, and drops their messages in flight.
+    pub fn leave_alone(&mut self, quorum: &[Node]) {
+        self.sim_mut().stop_all_except(quorum);
+    }
+
+    /// Has a fresh client read every key, and runs until the reads succeed or `timeout` passes.
+    pub fn read_everything(&mut self, timeout: Span) -> Answered {
+        self.sim_mut().read_all_keys(timeout)
+    }
+
+    /// Adds the injected-bug counts of `fork` to this world. `before` is the result of
+    /// [`World::bug`] at the start of the fork.
+    pub fn count_audit<A: Observer>(&mut self, fork: &World<A>, before: (u64, u64)) {
+        let (reached, triggered) = fork.bug();
+        let counts = &mut self.sim.machines.past_bug_counts;
+        counts.reached += reached - before.0;
+        counts.triggered += triggered - before.1;
     }
 }
 
-/// Clients of the workload and those that a script names.
-fn clients(plan: &Plan) -> u16 {
-    let scripted = plan.script.iter().filter_map(|step| match &step.verb {
-        synod_scenario::plan::Verb::Invoke { client, .. } => Some(client.0 + 1),
-        synod_scenario::plan::Verb::Inject { fault, .. } => match fault.itself() {
-            Fault::Partition(Partition::Groups(sides)) => sides
-                .iter()
-                .flat_map(|side| &side.clients)
-                .map(|client| client.0 + 1)
-                .max(),
-            _ => None,
-        },
-        _ => None,
-    });
-    scripted
-        .max()
-        .unwrap_or(0)
-        .max(plan.workload.clients)
-        .max(1)
+/// The [fencing audit](super::pledge).
+impl<O: Observer> World<O> {
+    /// Returns the message that was picked for the fencing audit since the last call.
+    pub const fn take_pledge(&mut self) -> Option<Pledge> {
+        self.sim.audits.fencing_sample.take()
+    }
+
+    /// Returns a fork in which to test `sample` with `fault`.
+    ///
+    /// Returns `None` if processes cannot be copied, if `fault` would leave no majority of intact
+    /// disks, or if `fault` leaves a bare quorum and a replica has undetectable corruption.
+    #[must_use]
+    pub fn for_pledge(&self, sample: &Pledge, fault: Trial) -> Option<Self> {
+        if !self.sim().is_fencing_fault_fair(sample, fault) {
+            return None;
+        }
+        let mut fork = self.fork()?;
+        fork.sim_mut().start_fencing_fork(sample, fault);
+        Some(fork)
+    }
+
+    /// Ends the script, the workload and all faults, isolates the candidate, and applies `fault`.
+    pub fn put_through(&mut self, sample: &Pledge, fault: Trial) {
+        self.sim_mut().apply_fencing_fault(sample, fault);
+    }
+
+    /// For [`Trial::Bridge`], returns the acceptor and the old leader's side of the partition.
+    ///
+    /// They form a quorum. In a cluster of odd size, it shares only the acceptor with the quorum on
+    /// the candidate's side.
+    #[must_use]
+    pub fn beyond_bridge(&self, sample: &Pledge) -> Vec<Node> {
+        self.sim().old_leader_quorum(sample)
+    }
+
+    /// For [`Trial::Succession`], lets the old leader finish its open requests, and then stops all
+    /// replicas except a bare quorum. Returns false if the run has ended.
+    ///
+    /// The quorum consists of the candidate, the acceptor, and the running followers that lack the
+    /// most committed slots.
+    pub fn succeed(&mut self, sample: &Pledge) -> bool {
+        self.sim_mut().hand_over_to_candidate(sample)
+    }
+
+    /// Power-cycles the replicas that `fault` did not isolate, and waits for their recovery.
+    pub fn all_but_candidate_restart(&mut self, sample: &Pledge, fault: Trial) {
+        self.sim_mut().restart_unisolated(sample, fault);
+    }
+
+    /// Ends the isolation of the candidate.
+    pub fn hear_candidate(&mut self) {
+        self.sim_mut().end_isolation();
+    }
+
+    /// Returns whether, in this fork, the acceptor has accepted a value below the sampled ballot.
+    #[must_use]
+    pub fn let_through(&self) -> bool {
+        self.sim.audits.is_fence_broken()
+    }
 }
 
-/// Four words of entropy for a boot by the end of a fault.
-pub(super) fn entropy(choices: &mut dyn Choices, by: FaultAt) -> [u8; 32] {
-    choices.about(Matter::Fault(by));
-    let mut bytes = [0; 32];
-    for chunk in bytes.chunks_exact_mut(8) {
-        chunk.copy_from_slice(
-            &choices
-                .draw(Label::fault(Topic::Boot, by), u64::MAX)
-                .to_le_bytes(),
-        );
+/// Crash points.
+impl<O: Observer> World<O> {
+    /// Arms `crash_point`, so that the next step of its replica stops at that output boundary. For
+    /// [`Blow::Failure`], the step continues and the disk operation at the boundary fails.
+    pub fn cut_short(&mut self, crash_point: &Strike) {
+        self.sim.crash_points.arm(crash_point);
     }
-    bytes
+
+    /// Disarms the crash point. Returns whether a step reached it.
+    pub fn take_cut(&mut self) -> bool {
+        self.sim.crash_points.disarm()
+    }
+
+    /// Returns the last output before the crash point, if it is eligible for the fencing audit.
+    pub const fn take_last_word(&mut self) -> Option<Pledge> {
+        self.sim.crash_points.fencing_sample.take()
+    }
+
+    /// Returns the sectors and names on the disk of `node` that may or may not survive `crash`.
+    #[must_use]
+    pub fn open_to(&self, node: Node, crash: Blow) -> Vec<Loose> {
+        self.sim().data_at_risk(node, crash)
+    }
+
+    /// Injects the crash. Crashed replicas restart after the minimum election timeout.
+    pub fn blow_falls(&mut self, crash_point: &Strike) {
+        self.sim_mut().inject_crash_point(crash_point);
+    }
+
+    /// Starts to track the I/O windows of all replicas.
+    pub fn watch_disks(&mut self) {
+        self.sim.crash_points.windows = Some(Box::default());
+    }
+
+    /// Returns the tracker of I/O windows, if [`World::watch_disks`] was called.
+    pub const fn watch(&mut self) -> Option<&mut Watch> {
+        match &mut self.sim.crash_points.windows {
+            Some(windows) => Some(windows),
+            None => None,
+        }
+    }
 }

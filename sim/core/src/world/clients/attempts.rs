@@ -1,445 +1,201 @@
-//! Attempts and answers: whom a client asks, in which session, and what it makes of what it hears.
+//! Sending registrations and requests, and choosing the replica for each attempt.
 
-use synod_adapter::ids::{Client, Node};
-use synod_adapter::process::{Answer, Refusal, Session};
-use synod_adapter::time::Span;
-use synod_check::trace::event::{Event, Outcome, Stamp};
-use synod_check::trace::observer::Observer;
-use synod_linearizability::history::operation::Return;
+use synod_adapter::ids::Node;
+use synod_adapter::process::Session;
+use synod_check::trace::event::{Event, Outcome};
 use synod_scenario::choices::{Label, Matter, Topic};
 
-use super::client::{BACKOFF, Purpose, Request, Sessions};
-use super::{AUDIT_ONE_IN, AUDIT_ONE_IN_EVENTFUL, Clients};
-use crate::world::context::Stage;
+use super::client::{BACKOFF, Purpose, Sessions};
+use super::{Clients, RetryOrder};
+use crate::world::context::Context;
 use crate::world::digest::Mark;
-use crate::world::due::Port;
 use crate::world::network::{Network, Sent};
 use crate::world::tally::Milestone;
 
-/// Processes from here on are of reads that were answered again. No run has so many others.
-const REREAD: u32 = 1 << 31;
-
-/// A session whose client leaves so many replies unacknowledged may be closed for that.
-const REPLIES_KEPT: u64 = 256;
-
 impl Clients {
-    /// Asks for a session, if one is needed and it is time.
-    pub(crate) fn open_session<O: Observer>(
+    /// Sends a registration if `client` needs a session and no earlier registration is pending.
+    pub(super) fn open_session(
         &mut self,
-        stage: &mut Stage<O>,
+        ctx: &mut Context<'_>,
         network: &mut Network,
         client: u16,
     ) {
         let state = &mut self.each[usize::from(client)];
-        let nonce = match state.session {
+        let (nonce, previous, preferred) = match state.session {
             Sessions::Open(_) => return,
-            Sessions::Opening { next_try, .. } if next_try > stage.now => return,
+            Sessions::Opening { next_try, .. } if next_try > ctx.now => return,
             Sessions::None if state.requests.is_empty() => return,
-            Sessions::Opening { nonce, .. } => nonce,
-            // A client's own count, as bad luck or a bad generator has it: others use the same.
+            Sessions::Opening {
+                nonce, asked, next, ..
+            } => (nonce, Some(asked), next),
+            // The nonce is a per-client counter, so nonces of different clients collide, as they
+            // would with a poor random number generator.
             Sessions::None => {
                 state.registrations += 1;
-                state.registrations
+                (state.registrations, None, state.favourite)
             }
         };
         let Some(bytes) = self.dialect.register(nonce) else {
+            // The protocol has no sessions.
             state.session = Sessions::Open(Session(0));
             return;
         };
-        let (asked, next) = match state.session {
-            Sessions::Opening { asked, next, .. } => (asked, next),
-            _ => (None, state.favourite),
-        };
-        let number = state.registration();
-        let in_turn = self.in_turn;
-        let target = next
-            .unwrap_or_else(|| other_than(stage, Topic::Target, (client, number), asked, in_turn));
-        let next_try = stage.now + self.workload.attempt_timeout.max(BACKOFF);
+        let label = Label::link(Topic::Target, client, state.registration());
+        let target =
+            preferred.unwrap_or_else(|| other_than(ctx, label, previous, self.retry_order));
         state.session = Sessions::Opening {
             nonce,
-            asked: Some(target),
+            asked: target,
             next: None,
-            next_try,
+            next_try: ctx.now + self.workload.attempt_timeout.max(BACKOFF),
         };
-        let port = stage.client_port(client);
-        let sent = network.send(stage, port, 0, Port(u16::from(target.0)), bytes);
-        // Each copy may open one.
+        let sent = network.send(ctx, ctx.client_port(client), 0, target.into(), bytes);
+        // Each copy of the message may open a session.
         self.asked_for += if sent == Sent::Twice { 2 } else { 1 };
     }
 
-    /// Sends a request. Says whether it is gone from the list.
-    pub(crate) fn attempt<O: Observer>(
+    /// Makes an attempt for each request of `client` that is due. The session must be open.
+    pub(super) fn send_due_requests(
         &mut self,
-        stage: &mut Stage<O>,
+        ctx: &mut Context<'_>,
         network: &mut Network,
         client: u16,
-        at: usize,
-    ) -> bool {
-        let state = &mut self.each[usize::from(client)];
-        let session = state.open().expect("requests are tried in a session");
-        let request = &mut state.requests[at];
-        let first = request.attempts == 0;
-        let sticks = client < self.workload.sticky && request.purpose == Purpose::Workload;
-        let home = sticks.then(|| Node(u8::try_from(client % stage.replicas).unwrap_or(0)));
-        let favourite = state.favourite;
-        // What is expected does not rest on luck.
-        let in_turn = self.in_turn || request.purpose != Purpose::Workload;
-        let target = match (request.next.take(), home.or(favourite)) {
-            (Some(next), _) => next,
-            (None, Some(preferred)) if first => preferred,
-            (None, _) => {
-                let asked = (!first).then_some(request.asked);
-                if asked.is_some() && favourite == asked && !request.refused {
-                    state.favourite = None;
-                }
-                other_than(
-                    stage,
-                    if first { Topic::Target } else { Topic::Retry },
-                    (client, request.number),
-                    asked,
-                    in_turn,
-                )
+    ) {
+        let mut index = 0;
+        while let Some(request) = self.each[usize::from(client)].requests.get(index) {
+            if request.next_try <= ctx.now
+                && let Some(outcome) = self.attempt(ctx, network, client, index)
+            {
+                self.end_at(ctx, client, index, outcome);
+            } else {
+                index += 1;
             }
-        };
-        if first {
-            (request.session, request.sequence) = (session, state.sequence);
-            state.sequence += 1;
-            self.invoked += 1;
-            request.since = Stamp {
-                time: stage.now,
-                number: stage.number,
-            };
-            self.service.asked(stage.now);
-            stage.mark(Mark::Invoked, u64::from(client), u64::from(request.process));
-            stage.emit(&Event::Invoked {
-                process: request.process,
-                client: state.number,
-                request: (request.session.0, request.sequence),
-                call: &request.call,
-            });
-            if !self.dialect.offers(&request.call.action) {
-                request.attempts = 1;
-                let request = state.requests.remove(at);
-                stage.reached(Milestone::DefiniteRefusal);
-                self.end(stage, client, request, Outcome::Fail);
-                return true;
-            }
-            if request.purpose == Purpose::Workload {
-                self.by_kind[request.call.action.kind()].sent += 1;
-            }
-        } else {
-            stage.reached(Milestone::ClientRetried);
         }
+    }
+
+    /// Makes an attempt for the request at `index`. Returns its outcome if the request ends at once.
+    fn attempt(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: u16,
+        index: usize,
+    ) -> Option<Outcome> {
+        let target = self.choose_target(ctx, client, index);
+        let is_first = self.each[usize::from(client)].requests[index].attempts == 0;
+        if is_first {
+            self.record_invocation(ctx, client, index);
+        } else {
+            ctx.count_milestone(Milestone::ClientRetried);
+        }
+
+        let state = &mut self.each[usize::from(client)];
+        let request = &mut state.requests[index];
         request.attempts += 1;
+        if is_first && !self.dialect.offers(&request.call.action) {
+            ctx.count_milestone(Milestone::DefiniteRefusal);
+            return Some(Outcome::Fail);
+        }
+        if is_first && request.purpose == Purpose::Workload {
+            self.by_kind[request.call.action.kind()].sent += 1;
+        }
         request.asked = target;
         request.refused = false;
-        request.next_try = stage.now + self.workload.attempt_timeout.max(BACKOFF);
-        let (sequence, second, duplicate) = (
-            request.sequence,
-            request.second,
-            first && request.duplicate && stage.replicas > 1,
-        );
-        let bytes = self.dialect.request(
-            session,
-            sequence,
-            state.ended_below(),
-            &state.requests[at].call,
-        );
-        let port = stage.client_port(client);
-        let mut copied =
-            network.send(stage, port, 0, Port(u16::from(target.0)), bytes.clone()) == Sent::Twice;
-        if duplicate {
-            let second = nth_other(stage.replicas, second, Some(target));
-            network.send(stage, port, 0, Port(u16::from(second.0)), bytes);
-            stage.reached(Milestone::ClientDuplicated);
-            copied = true;
+        request.next_try = ctx.now + self.workload.attempt_timeout.max(BACKOFF);
+
+        let session = state.open().expect("attempts need an open session");
+        let ended_below = state.ended_below();
+        let request = &mut state.requests[index];
+        let bytes = self
+            .dialect
+            .request(session, request.sequence, ended_below, &request.call);
+        let port = ctx.client_port(client);
+        request.copied |= network.send(ctx, port, 0, target.into(), bytes.clone()) == Sent::Twice;
+        if is_first && request.duplicate && ctx.replicas > 1 {
+            let second = nth_other(ctx.replicas, request.second, Some(target));
+            network.send(ctx, port, 0, second.into(), bytes);
+            ctx.count_milestone(Milestone::ClientDuplicated);
+            request.copied = true;
         }
-        let request = &mut self.each[usize::from(client)].requests[at];
-        request.copied |= copied;
-        if !(first && request.abandon) {
-            return false;
-        }
-        let request = self.each[usize::from(client)].requests.remove(at);
-        self.end(stage, client, request, Outcome::Unknown);
-        true
+        (is_first && request.abandon).then_some(Outcome::Unknown)
     }
 
-    /// A replica sends bytes to a client. The first acknowledgement of a request that is open counts
-    /// from now on, even if it never comes, and may be picked for an audit. Says whether this is one.
-    pub(crate) fn on_sent<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        client: u16,
-        bytes: &[u8],
-    ) -> bool {
-        let Some(Answer::Done {
-            session,
-            sequence,
-            place,
-            result,
-        }) = self.dialect.reply(bytes)
-        else {
-            return false;
-        };
+    /// Returns the replica for the next attempt of the request at `index`.
+    ///
+    /// A redirect takes precedence. A first attempt goes to the home replica of a sticky client, or
+    /// to the replica that responded last. Any other attempt avoids the previous replica.
+    fn choose_target(&mut self, ctx: &mut Context<'_>, client: u16, index: usize) -> Node {
         let state = &mut self.each[usize::from(client)];
-        let Some(at) = state.find(session, sequence) else {
-            return false;
-        };
-        let request = &mut state.requests[at];
-        if request.sent.is_some() {
-            return false;
+        let request = &mut state.requests[index];
+        if let Some(redirect) = request.next.take() {
+            return redirect;
         }
-        request.sent = Some(Outcome::Ok { result, place });
-        if request.purpose == Purpose::Audit {
-            return false;
-        }
-        let one_in = if std::mem::take(&mut stage.eventful) {
-            AUDIT_ONE_IN_EVENTFUL
+        let is_workload = request.purpose == Purpose::Workload;
+        // The result of a script step or a check must not depend on luck.
+        let order = if is_workload {
+            self.retry_order
         } else {
-            AUDIT_ONE_IN
+            RetryOrder::RoundRobin
         };
-        self.audit_due |= (request.audit * one_in) >> 32 == 0;
-        true
+        let label = |topic| Label::link(topic, client, request.number);
+        if request.attempts == 0 {
+            let is_sticky = is_workload && client < self.workload.sticky;
+            let home = is_sticky.then(|| Node(u8::try_from(client % ctx.replicas).unwrap_or(0)));
+            let preferred = home.or(state.favourite);
+            return preferred.unwrap_or_else(|| other_than(ctx, label(Topic::Target), None, order));
+        }
+        if state.favourite == Some(request.asked) && !request.refused {
+            state.favourite = None;
+        }
+        other_than(ctx, label(Topic::Retry), Some(request.asked), order)
     }
 
-    /// The operations that are open although a replica has sent an acknowledgement: by process.
-    pub(crate) fn sent(&self) -> Vec<(u32, Client, Outcome)> {
-        self.each
-            .iter()
-            .flat_map(|state| state.requests.iter().map(|request| (state.number, request)))
-            .filter_map(|(client, request)| Some((request.process, client, request.sent.clone()?)))
-            .collect()
-    }
-
-    /// Bytes have come for a client. Says who answered, when it was an answer and not a refusal.
-    pub(crate) fn on_reply<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        network: &mut Network,
-        client: u16,
-        from: Node,
-        bytes: &[u8],
-    ) -> Option<Node> {
+    /// Assigns the request at `index` its sequence number, and adds its invocation to the history.
+    fn record_invocation(&mut self, ctx: &mut Context<'_>, client: u16, index: usize) {
         let state = &mut self.each[usize::from(client)];
-        match self.dialect.reply(bytes)? {
-            Answer::Registered { nonce, session } => match state.session {
-                Sessions::Opening { nonce: ours, .. } if ours == nonce => {
-                    state.session = Sessions::Open(session);
-                    state.sequence = 0;
-                    state.favourite = Some(from);
-                    if std::mem::take(&mut state.lost) {
-                        stage.reached(Milestone::SessionReopened);
-                    }
-                }
-                _ => return None,
-            },
-            Answer::Done {
-                session,
-                sequence,
-                place,
-                result,
-            } => {
-                let outcome = Outcome::Ok { result, place };
-                stage.emit(&Event::Answered {
-                    client: state.number,
-                    session: session.0,
-                    sequence,
-                    outcome: &outcome,
-                });
-                let Some(at) = state.find(session, sequence) else {
-                    self.learn(stage, client, (session, sequence), &outcome);
-                    return None;
-                };
-                state.favourite = Some(from);
-                let request = state.requests.remove(at);
-                self.end(stage, client, request, outcome);
-            }
-            Answer::Refused {
-                session,
-                sequence,
-                refusal,
-            } => {
-                self.on_refused(stage, client, from, (session, sequence), refusal);
-                self.work(stage, network, client);
-                return None;
-            }
-        }
-        self.work(stage, network, client);
-        Some(from)
-    }
-
-    /// An answer to a request that is not open: it may have been given up, or be a read that is answered
-    /// again.
-    fn learn<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        client: u16,
-        request: (Session, u64),
-        outcome: &Outcome,
-    ) {
-        let Outcome::Ok { result, .. } = outcome else {
-            return;
-        };
-        let state = &mut self.each[usize::from(client)];
-        let mut past = state.past.iter_mut().rev();
-        let Some(past) = past.find(|past| (past.session, past.sequence) == request) else {
-            return;
-        };
-        match (&past.heard, result) {
-            (None, _) => {
-                past.heard = Some(result.clone());
-                stage.emit(&Event::Learned {
-                    process: past.process,
-                    client: state.number,
-                    outcome,
-                });
-            }
-            (Some(Return::Value(first)), Return::Value(other)) if first != other => {
-                self.reread += 1;
-                stage.emit(&Event::Reread {
-                    process: REREAD + self.reread,
-                    client: state.number,
-                    call: &past.call,
-                    since: past.since,
-                    outcome,
-                });
-            }
-            _ => {}
-        }
-    }
-
-    fn on_refused<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        client: u16,
-        from: Node,
-        request: (Session, u64),
-        refusal: Refusal,
-    ) {
-        let hint = match refusal {
-            Refusal::Retry(hint) => hint,
-            Refusal::Never | Refusal::SessionGone => None,
-        };
-        let hint = hint.filter(|hint| *hint != from && u16::from(hint.0) < stage.replicas);
-        let state = &mut self.each[usize::from(client)];
-        if state.favourite.is_none_or(|favourite| favourite == from) {
-            state.favourite = hint;
-        }
-        let number = state.registration();
-        if let Sessions::Opening {
-            nonce,
-            asked,
-            next,
-            next_try,
-        } = &mut state.session
-        {
-            if *nonce == request.1 && *asked == Some(from) && next.is_none() {
-                let wait = if hint.is_some() {
-                    Span(0)
-                } else {
-                    backoff(stage, (client, number))
-                };
-                *next = hint;
-                *next_try = stage.now + wait.max(Span(1));
-            }
-            return;
-        }
-        let Some(at) = state.find(request.0, request.1) else {
-            return;
-        };
-        if refusal == Refusal::SessionGone {
-            let is_short = state.sequence <= REPLIES_KEPT;
-            if is_short && self.kept.is_some_and(|kept| self.asked_for <= kept) {
-                stage.emit(&Event::SessionGone {
-                    client: state.number,
-                    session: request.0.0,
-                });
-            }
-            self.lose_session(stage, client);
-            return;
-        }
-        let request = &mut state.requests[at];
-        if request.asked != from || request.refused {
-            return;
-        }
-        let once = request.attempts == 1 && !request.copied;
-        if refusal == Refusal::Never && !once {
-            let request = state.requests.remove(at);
-            self.end(stage, client, request, Outcome::Unknown);
-            return;
-        }
-        if once && (request.takes_no || refusal == Refusal::Never) {
-            let request = state.requests.remove(at);
-            stage.reached(Milestone::DefiniteRefusal);
-            stage.emit(&Event::Answered {
-                client: state.number,
-                session: request.session.0,
-                sequence: request.sequence,
-                outcome: &Outcome::Fail,
-            });
-            self.end(stage, client, request, Outcome::Fail);
-            return;
-        }
-        let wait = if hint.is_some() && !request.followed {
-            Span(1)
-        } else {
-            backoff(stage, (client, request.number))
-        };
-        request.refused = true;
-        request.followed = hint.is_some();
-        request.next = hint;
-        request.next_try = stage.now + wait;
-    }
-
-    /// The session is gone for good: what was sent in it stays unknown, what was not waits for the
-    /// next one.
-    fn lose_session<O: Observer>(&mut self, stage: &mut Stage<O>, client: u16) {
-        let state = &mut self.each[usize::from(client)];
-        state.session = Sessions::None;
-        state.lost = true;
-        let (sent, waiting) = std::mem::take(&mut state.requests)
-            .into_iter()
-            .partition(|request| request.attempts > 0);
-        state.requests = waiting;
-        let sent: Vec<Request> = sent;
-        for request in sent {
-            self.end(stage, client, request, Outcome::Unknown);
-        }
+        let session = state.open().expect("attempts need an open session");
+        let request = &mut state.requests[index];
+        request.session = session;
+        request.sequence = state.sequence;
+        request.since = ctx.stamp();
+        state.sequence += 1;
+        self.invoked += 1;
+        self.service.asked(ctx.now);
+        ctx.mix_digest(Mark::Invoked, client.into(), request.process.into());
+        ctx.emit(&Event::Invoked {
+            process: request.process,
+            client: state.number,
+            request: (session.0, request.sequence),
+            call: &request.call,
+        });
     }
 }
 
-/// A replica other than `not` for a client's request: the one after it in turn, or one that is drawn.
-fn other_than<O: Observer>(
-    stage: &mut Stage<O>,
-    topic: Topic,
-    (client, number): (u16, u16),
-    not: Option<Node>,
-    in_turn: bool,
+/// Picks a replica other than `previous`. The parties of `label` are the client and the request.
+fn other_than(
+    ctx: &mut Context<'_>,
+    label: Label,
+    previous: Option<Node>,
+    order: RetryOrder,
 ) -> Node {
-    if let (Some(Node(not)), true) = (not, in_turn) {
-        let next = (u16::from(not) + 1) % stage.replicas;
+    if let (Some(previous), RetryOrder::RoundRobin) = (previous, order) {
+        let next = (u16::from(previous.0) + 1) % ctx.replicas;
         return Node(u8::try_from(next).expect("at most 9 replicas"));
     }
-    stage.choices.about(Matter::Request(client, number));
-    let label = Label::link(topic, client, number);
-    let drawn = stage.choices.draw(label, 1 << 32);
-    nth_other(stage.replicas, drawn, not)
+    ctx.choices.about(Matter::Request(label.a, label.b));
+    let bits = ctx.choices.draw(label, 1 << 32);
+    nth_other(ctx.replicas, bits, previous)
 }
 
-/// The replica other than `not` that a part of 2^32 names; the only one, when there is no other.
-fn nth_other(replicas: u16, part: u64, not: Option<Node>) -> Node {
-    let others = u64::from(replicas) - u64::from(not.is_some() && replicas > 1);
-    let drawn = u8::try_from((part * others) >> 32).expect("at most 9 replicas");
-    match not {
-        Some(Node(not)) if drawn >= not && u64::from(replicas) > others => Node(drawn + 1),
-        _ => Node(drawn),
+/// Maps 32 random `bits` to a replica other than `excluded`, unless that is the only replica.
+fn nth_other(replicas: u16, bits: u64, excluded: Option<Node>) -> Node {
+    let excluded = excluded.filter(|_| replicas > 1);
+    let candidates = u64::from(replicas) - u64::from(excluded.is_some());
+    let index = u8::try_from((bits * candidates) >> 32).expect("at most 9 replicas");
+    match excluded {
+        Some(excluded) if index >= excluded.0 => Node(index + 1),
+        _ => Node(index),
     }
-}
-
-fn backoff<O: Observer>(stage: &mut Stage<O>, (client, number): (u16, u16)) -> Span {
-    stage.choices.about(Matter::Request(client, number));
-    let label = Label::link(Topic::Backoff, client, number);
-    BACKOFF + Span(stage.choices.draw(label, 3 * BACKOFF.0))
 }
 
 #[cfg(test)]
@@ -454,15 +210,14 @@ mod tests {
     use synod_scenario::fault::{Boundary, Fault, Keep, Who};
     use synod_scenario::plan::Distribution;
 
-    /// How many operations a client began, and how many messages it sent to each replica.
+    /// Counts the operations of c2, and its messages to each replica.
     #[derive(Clone, Default)]
-    struct Asked {
+    struct ClientTraffic {
         operations: usize,
         sent: [usize; 5],
     }
 
-    /// Of the second client.
-    impl Observer for Asked {
+    impl Observer for ClientTraffic {
         fn on(&mut self, _: Stamp, event: &Event<'_>) -> ControlFlow<()> {
             match event {
                 Event::Invoked { client, .. } if *client == Client(1) => self.operations += 1,
@@ -477,18 +232,17 @@ mod tests {
         }
     }
 
-    /// With so many clients that stay.
-    fn asked(sticky: u16) -> Asked {
+    fn traffic_with_sticky_clients(sticky: u16) -> ClientTraffic {
         let mut plan = testing::plan(3);
         plan.workload.sticky = sticky;
         plan.workload.think = Distribution::Constant(Span::from_millis(40));
-        let mut world = testing::world(plan, Asked::default());
+        let mut world = testing::world(plan, ClientTraffic::default());
         world.run_until(Instant(3_000_000_000));
         world.observer().clone()
     }
 
     #[test]
-    fn after_the_heal_the_silent_are_asked_in_turn() {
+    fn retries_are_round_robin_after_the_heal() {
         let outage = Fault::PowerLoss {
             who: Who::All,
             keep: Keep::Any,
@@ -497,8 +251,8 @@ mod tests {
         let mut plan = testing::with(&[(0, 60_000, outage)]);
         (plan.cluster.replicas, plan.workload.clients) = (5, 2);
         plan.clocks.resize(5, plan.clocks[0]);
-        let sent = |healed| {
-            let mut world = testing::world(plan.clone(), Asked::default());
+        let imbalance = |healed| {
+            let mut world = testing::world(plan.clone(), ClientTraffic::default());
             if healed {
                 world.wait_until(Instant(60_000_000_000));
             }
@@ -507,19 +261,22 @@ mod tests {
             assert!(sent.iter().sum::<usize>() > 20, "{sent:?}");
             sent.iter().max().unwrap_or(&0) - sent.iter().min().unwrap_or(&0)
         };
-        assert!(sent(false) > 1, "drawn");
-        assert!(sent(true) <= 1, "in turn");
+        assert!(imbalance(false) > 1, "random retries should be uneven");
+        assert!(imbalance(true) <= 1, "round-robin retries should be even");
     }
 
     #[test]
-    fn a_client_that_stays_asks_its_replica_first_whoever_leads() {
-        // r1 leads. The second client stays with r2, as soon as two clients stay.
-        let [free, other, sticky] = [0, 1, 2].map(asked);
-        assert!(free.operations > 40 && sticky.operations > 40);
-        for roams in [free, other] {
-            assert!(roams.sent[1] < roams.operations / 2, "{:?}", roams.sent);
+    fn sticky_client_tries_its_home_replica_before_the_leader() {
+        // r1 leads. With two sticky clients, c2 is sticky and its home is r2.
+        let [none, only_c1, both] = [0, 1, 2].map(traffic_with_sticky_clients);
+        assert!(none.operations > 40 && both.operations > 40);
+        for c2 in [none, only_c1] {
+            assert!(c2.sent[1] < c2.operations / 2, "{:?}", c2.sent);
         }
-        assert!(sticky.sent[1] >= sticky.operations, "{:?}", sticky.sent);
-        assert!(sticky.sent[0] > sticky.operations / 2, "hints are followed");
+        assert!(both.sent[1] >= both.operations, "{:?}", both.sent);
+        assert!(
+            both.sent[0] > both.operations / 2,
+            "c2 should follow redirects to the leader"
+        );
     }
 }

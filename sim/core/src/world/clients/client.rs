@@ -1,45 +1,74 @@
-//! One client: its session, its open requests, and what it does about silence and refusals.
+//! The state of one client: its session and its requests.
 //!
-//! A request is tried until it is answered or its patience ends; then nobody will ever know. A
-//! refusal is a definite failure only when it answers the one attempt that was ever sent, to one
-//! replica, and the network made no copy of it: a copy may still find a leader. Each open request
-//! is a process of its own in the history, and a process whose request ended as unknown is never
-//! used again. An answer that comes later, or again, changes nothing that the client does; it is
-//! evidence.
+//! A client retries a request until it is acknowledged or times out. After a timeout the outcome is
+//! unknown. A refusal is a definite failure only if exactly one copy of the request ever existed,
+//! because any other copy may still reach a leader.
+//!
+//! Each open request is its own process in the history, and a process is never reused after an
+//! unknown outcome. A late or repeated reply does not change the client's behaviour, but it is
+//! passed to the checkers.
 
 use synod_adapter::ids::{Client, Node};
 use synod_adapter::process::Session;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::{Outcome, Stamp};
-use synod_linearizability::history::operation::{Call, Return, Text};
+use synod_linearizability::history::operation::{Action, Call, Return, Text};
 
-/// Who wants to know.
+/// The minimum delay before a retry, except after a redirect.
+pub(crate) const BACKOFF: Span = Span::from_millis(5);
+
+/// The origin of a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Purpose {
-    /// Nobody: the client's own work.
+    /// The random workload.
     Workload,
-    /// The step of that number.
+    /// The `invoke` step at this index of the script.
     Script(u32),
-    /// The script's expectation of a value.
+    /// A script step that expects a key to have a value.
     Value,
-    /// The check of progress.
+    /// A write that tests whether the cluster makes progress.
     Progress,
-    /// An audit.
+    /// A read of an audit.
     Audit,
 }
 
-/// What somebody has a client ask.
+/// The reaction of a client to a refusal that proves that the request had no effect.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum OnRefusal {
+    /// End the request as failed.
+    Fail,
+    /// Try another replica, unless the refusal is permanent.
+    Retry,
+}
+
+/// The parameters of a new request.
 #[derive(Clone, Debug)]
 pub(crate) struct Ask {
     pub client: Client,
     pub call: Call,
     pub purpose: Purpose,
+    /// The timeout of the whole request, across all attempts.
     pub patience: Span,
-    /// A definite refusal is an answer.
-    pub takes_no: bool,
+    pub on_refusal: OnRefusal,
 }
 
-/// A request that has ended.
+impl Ask {
+    /// Returns a read of `key` that is retried until `timeout`.
+    pub const fn read(client: Client, key: Text, purpose: Purpose, timeout: Span) -> Self {
+        Self {
+            client,
+            call: Call {
+                key,
+                action: Action::Get,
+            },
+            purpose,
+            patience: timeout,
+            on_refusal: OnRefusal::Retry,
+        }
+    }
+}
+
+/// A request of the script or of a check that has ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Finished {
     pub client: Client,
@@ -51,86 +80,95 @@ pub(crate) struct Finished {
 /// An open request.
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
-    /// Names it among the client's: what it draws hangs on it.
+    /// Identifies the request's random streams among those of its client.
     pub number: u16,
     pub purpose: Purpose,
+    /// The request's process in the history.
     pub process: u32,
     pub call: Call,
-    /// Its session and its number in it, once it was sent.
+    /// The session. Set at the first attempt, as are `sequence` and `since`.
     pub session: Session,
+    /// The sequence number within the session.
     pub sequence: u64,
-    pub attempts: u32,
-    /// When it was sent first, and as which event.
+    /// The time and the event number of the invocation.
     pub since: Stamp,
-    /// More than one replica may have it.
+    pub attempts: u32,
+    /// Whether the client or the network duplicated an attempt.
     pub copied: bool,
-    /// Whom the last attempt went to, and whether it was refused.
+    /// The target of the latest attempt.
     pub asked: Node,
+    /// Whether the latest attempt was refused.
     pub refused: bool,
-    /// Whom the next attempt goes to, if that is settled.
+    /// The target of the next attempt, if a refusal redirected the request.
     pub next: Option<Node>,
-    /// The last attempt followed a hint.
+    /// Whether the latest refusal was a redirect.
     pub followed: bool,
     pub next_try: Instant,
     pub give_up_at: Instant,
+    /// Whether the first attempt goes to two replicas at once.
     pub duplicate: bool,
-    /// Which of the others a duplicate goes to, as a part of 2^32.
+    /// 32 random bits that pick the second of those replicas.
     pub second: u64,
+    /// Whether the client gives up right after the first attempt.
     pub abandon: bool,
-    /// Decides whether its acknowledgement is audited, as a part of 2^32.
+    /// 32 random bits that decide whether the acknowledgement is audited.
     pub audit: u64,
-    /// Ends at a definite refusal rather than trying elsewhere.
-    pub takes_no: bool,
-    /// The first acknowledgement that a replica sent, whether it ever comes or not.
+    pub on_refusal: OnRefusal,
+    /// The first acknowledgement that a replica sent, whether or not it will arrive.
     pub sent: Option<Outcome>,
 }
 
 impl Request {
-    /// A request that was not sent yet.
-    pub fn new(ask: Ask, number: u16, process: u32, now: Instant) -> Self {
+    /// Creates a request that has not been sent.
+    pub fn new(spec: Ask, number: u16, process: u32, now: Instant) -> Self {
         Self {
             number,
-            purpose: ask.purpose,
+            purpose: spec.purpose,
             process,
-            call: ask.call,
+            call: spec.call,
             session: Session(0),
             sequence: 0,
-            attempts: 0,
             since: Stamp {
                 time: now,
                 number: 0,
             },
+            attempts: 0,
             copied: false,
             asked: Node(0),
             refused: false,
             next: None,
             followed: false,
             next_try: now,
-            give_up_at: now + ask.patience,
+            give_up_at: now + spec.patience,
             duplicate: false,
             second: 0,
             abandon: false,
             audit: u64::from(u32::MAX),
-            takes_no: ask.takes_no,
+            on_refusal: spec.on_refusal,
             sent: None,
         }
     }
 
-    /// What stays of it, with what was heard.
-    pub fn past(&self, heard: Option<&Return>) -> Past {
+    /// Returns whether exactly one copy of the request was sent, so at most one reply can follow.
+    pub const fn was_sent_once(&self) -> bool {
+        self.attempts == 1 && !self.copied
+    }
+
+    /// Returns the record that is kept after the request has ended with `result`.
+    pub fn past(&self, result: Option<&Return>) -> Past {
         Past {
             session: self.session,
             sequence: self.sequence,
             process: self.process,
             call: self.call.clone(),
             since: self.since,
-            heard: heard.cloned(),
+            heard: result.cloned(),
         }
     }
 }
 
-/// A request that has ended, and of which more may be heard: it was given up, or it is a read that more than one
-/// replica may answer.
+/// An ended request that may get another reply: its outcome is unknown, or it is a read that was
+/// sent more than once.
 #[derive(Clone, Debug)]
 pub(crate) struct Past {
     pub session: Session,
@@ -138,59 +176,56 @@ pub(crate) struct Past {
     pub process: u32,
     pub call: Call,
     pub since: Stamp,
-    /// What was heard first, if anything was.
+    /// The result in the first reply, if one has arrived.
     pub heard: Option<Return>,
 }
 
-/// What a client knows of its session.
+/// The state of a client's session.
 #[derive(Clone, Debug)]
 pub(crate) enum Sessions {
-    /// None is asked for.
+    /// The client has no session and has not asked for one.
     None,
-    /// One is asked for with this nonce.
+    /// A registration is pending.
     Opening {
         nonce: u64,
-        asked: Option<Node>,
+        /// The target of the latest registration.
+        asked: Node,
+        /// The target of the next registration, if a refusal redirected the client.
         next: Option<Node>,
         next_try: Instant,
     },
-    /// It is open.
     Open(Session),
 }
 
-/// One client.
+/// The state of one client.
 #[derive(Clone, Debug)]
 pub(crate) struct ClientState {
     pub number: Client,
     pub session: Sessions,
-    /// The next request's number in the session.
+    /// The sequence number of the next request in the session.
     pub sequence: u64,
-    /// Registrations so far.
+    /// The number of sessions that the client has asked for.
     pub registrations: u64,
-    /// Requests of its workload so far, and those that others had it ask.
-    pub begun: u16,
-    pub asked: u16,
-    /// A session was lost.
+    /// The number of workload requests so far, modulo 2^16.
+    begun: u16,
+    /// The number of requests for the script and for checks so far, modulo 2^16.
+    asked: u16,
+    /// Whether the client lost its session and has not opened a new one.
     pub lost: bool,
     pub requests: Vec<Request>,
     pub past: Vec<Past>,
-    /// Processes that are free.
+    /// The client's history processes that have no open operation.
     pub processes: Vec<u32>,
-    /// What it saw last, by key.
+    /// The last value that the client read or wrote, by key index. A compare-and-set expects it.
     pub seen: Vec<Option<Text>>,
-    /// Who answered it last.
+    /// The replica that responded last, or to which the client was redirected last.
     pub favourite: Option<Node>,
-    /// When its lanes may start another request of the workload; an open loop has one lane.
+    /// For each idle lane, the time at which it starts a workload request. A closed loop has one
+    /// lane for each request in its pipeline, and an open loop has a single lane.
     pub lanes: Vec<Instant>,
-    /// The pending wake-up.
+    /// The time of the pending timer.
     pub wake: Option<Instant>,
 }
-
-/// The wait before a refused request is tried again when no hint helps.
-pub(crate) const BACKOFF: Span = Span::from_millis(5);
-
-/// Requests that an open loop can have under way.
-pub(crate) const OPEN_LOOP_MAX: usize = 32;
 
 impl ClientState {
     pub fn new(number: Client, keys: usize) -> Self {
@@ -212,24 +247,27 @@ impl ClientState {
         }
     }
 
-    /// The number of the next request of its workload. Numbers come again after 32,768.
+    /// Returns the [`Request::number`] for the next workload request: below `0x8000`, wrapping.
+    ///
+    /// Each origin has its own range, so that a request of the script does not change the random
+    /// streams of the workload.
     pub const fn next_of_workload(&mut self) -> u16 {
         self.begun = self.begun.wrapping_add(1);
         self.begun & 0x7fff
     }
 
-    /// The number of the next request that somebody else has it ask.
+    /// Returns the number for the next request of the script or a check: `0x8000..0xc000`.
     pub const fn next_asked(&mut self) -> u16 {
         self.asked = self.asked.wrapping_add(1);
         0x8000 | self.asked & 0x3fff
     }
 
-    /// The number of the registration that is under way, among the requests.
+    /// Returns the number for the pending registration: from `0xc000`.
     pub const fn registration(&self) -> u16 {
         0xc000 | (self.registrations & 0x3fff) as u16
     }
 
-    /// The open session.
+    /// Returns the session, if it is open.
     pub const fn open(&self) -> Option<Session> {
         match self.session {
             Sessions::Open(session) => Some(session),
@@ -237,25 +275,25 @@ impl ClientState {
         }
     }
 
-    /// When the client has something to do, if ever. Lanes count while the workload runs.
-    pub fn due(&self, lanes: bool) -> Option<Instant> {
-        let open = self.open().is_some();
-        let opening = match self.session {
+    /// Returns the time of the client's next action. Lanes count only if `workload_continues`.
+    pub fn due(&self, workload_continues: bool) -> Option<Instant> {
+        let has_session = self.open().is_some();
+        let registration = match self.session {
             Sessions::Opening { next_try, .. } => Some(next_try),
             _ => None,
         };
         let requests = self.requests.iter().map(|request| {
-            if open {
+            if has_session {
                 request.next_try.min(request.give_up_at)
             } else {
                 request.give_up_at
             }
         });
-        let lanes = self.lanes.iter().copied().filter(|_| lanes);
-        requests.chain(opening).chain(lanes).min()
+        let lanes = self.lanes.iter().copied().filter(|_| workload_continues);
+        requests.chain(registration).chain(lanes).min()
     }
 
-    /// All requests of the session below this one have ended.
+    /// Returns the sequence number below which all requests of the session have ended.
     pub fn ended_below(&self) -> u64 {
         self.requests
             .iter()
@@ -265,7 +303,7 @@ impl ClientState {
             .unwrap_or(self.sequence)
     }
 
-    /// The open request of that number in the session.
+    /// Returns the index of the open request that was sent with this session and sequence number.
     pub fn find(&self, session: Session, sequence: u64) -> Option<usize> {
         if self.open() != Some(session) {
             return None;
@@ -273,5 +311,16 @@ impl ClientState {
         self.requests
             .iter()
             .position(|request| request.attempts > 0 && request.sequence == sequence)
+    }
+
+    /// Updates the last known value of the key at index `key` after a successful operation.
+    pub fn remember_value(&mut self, key: usize, action: &Action, result: &Return) {
+        let seen = &mut self.seen[key];
+        match (action, result) {
+            (_, Return::Value(value) | Return::Mismatch(value)) => seen.clone_from(value),
+            (Action::Put(new) | Action::Cas { new, .. }, Return::Done) => *seen = Some(new.clone()),
+            (Action::Delete, Return::Done) => *seen = None,
+            (Action::Get | Action::Append(_), Return::Done) => {}
+        }
     }
 }

@@ -1,86 +1,87 @@
-//! All clients: what they send, what they make of replies, and the history that they leave.
+//! The simulated clients, which run the workload and produce the operation history.
 
 mod attempts;
+pub(super) mod checks;
 pub(super) mod client;
+mod completion;
+mod generator;
+mod replies;
 mod service;
 pub(super) mod workload;
 
+use std::collections::BTreeMap;
+
 use synod_adapter::ids::Client;
-use synod_adapter::process::{Dialect, Subject};
+use synod_adapter::process::Dialect;
 use synod_adapter::time::{Instant, Span};
-use synod_check::trace::event::{Event, Outcome};
-use synod_check::trace::observer::Observer;
-use synod_linearizability::history::operation::{Action, Return};
+use synod_linearizability::history::operation::Action;
 use synod_reports::record::Operations;
 use synod_scenario::choices::{Label, Matter, Topic};
-use synod_scenario::plan::{Plan, Workload};
+use synod_scenario::plan::Workload;
 
-use self::client::{Ask, ClientState, Finished, OPEN_LOOP_MAX, Purpose, Request};
+use self::client::{Ask, ClientState, Finished, OnRefusal, Purpose, Request};
+pub(super) use self::replies::Acknowledgement;
 use self::service::Service;
 use self::workload::Keys;
-use crate::world::context::Stage;
-use crate::world::digest::Mark;
-use crate::world::due::Due;
-use crate::world::network::Network;
-use crate::world::tally::Milestone;
+use super::config::RunConfig;
+use super::context::Context;
+use super::due::Due;
+use super::network::Network;
 
-/// About one acknowledgement in so many is audited.
-pub(crate) const AUDIT_ONE_IN: u64 = 600;
-/// One in so many of the first acknowledgements after a change of leader, a death, a boot or an
-/// error of a disk is audited.
-pub(crate) const AUDIT_ONE_IN_EVENTFUL: u64 = 8;
+/// How a client picks the replica for a retry.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum RetryOrder {
+    Random,
+    /// The next replica by number, so that bad luck cannot fail a liveness check.
+    RoundRobin,
+}
 
 /// All clients of a run.
 #[derive(Clone)]
-pub(crate) struct Clients {
-    pub(crate) dialect: &'static dyn Dialect,
-    /// So many sessions stay open, if the subject promises that.
-    pub(crate) kept: Option<u32>,
-    /// No more than so many were opened.
-    pub(crate) asked_for: u32,
-    pub(crate) workload: Workload,
+pub(super) struct Clients {
+    dialect: &'static dyn Dialect,
+    /// The number of sessions that the engine promises to keep open, if it makes that promise.
+    kept: Option<u32>,
+    /// The number of registration messages so far: an upper bound on the sessions opened.
+    asked_for: u32,
+    workload: Workload,
     pub keys: Keys,
-    pub(crate) each: Vec<ClientState>,
-    /// The workload goes on.
+    each: Vec<ClientState>,
+    /// Whether the workload may start requests.
     working: bool,
-    /// Whoever hears nothing asks the next replica in turn, and not one that is drawn: no client is
-    /// without an answer for want of luck.
-    pub(crate) in_turn: bool,
-    /// Requests that the workload has begun.
+    retry_order: RetryOrder,
+    /// The number of requests that the workload has started.
     begun: u32,
-    /// Operations in the history.
+    /// The number of operations in the history.
     pub invoked: u64,
-    /// Operations that were acknowledged.
+    /// The number of operations that were acknowledged.
     pub acknowledged: u64,
-    /// How those of the workload went, by their kind.
-    pub by_kind: [Operations; Action::KINDS.len()],
+    /// The counts of the workload's operations, indexed by `Action::kind`.
+    by_kind: [Operations; Action::KINDS.len()],
+    /// The number of history processes that were allocated.
     processes: u32,
-    /// Reads of which another value was heard again.
-    pub(crate) reread: u32,
+    /// The number of repeated replies to a read that carried a different value.
+    reread: u32,
+    /// The counter that makes every written value unique.
     values: u32,
-    /// An acknowledgement was picked for an audit.
-    pub audit_due: bool,
-    pub(crate) service: Service,
+    pub service: Service,
+    /// Finished requests of the script and of checks, until they are handed to their owners.
     pub finished: Vec<Finished>,
 }
 
 impl Clients {
-    pub fn new(plan: &Plan, subject: &dyn Subject, keys: Keys, clients: u16) -> Self {
-        let each = (0..clients)
-            .map(|number| ClientState::new(Client(number), keys.names.len()))
-            .collect();
-        let workload = plan.workload.clone();
+    pub fn new(config: &RunConfig, keys: Keys, count: u16) -> Self {
+        let session_limit = config.plan.cluster.knobs.sessions;
+        let client = |number| ClientState::new(Client(number), keys.names.len());
         Self {
-            dialect: subject.dialect(),
-            kept: subject
-                .keeps_sessions()
-                .then_some(plan.cluster.knobs.sessions),
+            dialect: config.subject.dialect(),
+            kept: config.subject.keeps_sessions().then_some(session_limit),
             asked_for: 0,
-            workload,
+            workload: config.plan.workload.clone(),
+            each: (0..count).map(client).collect(),
             keys,
-            each,
-            in_turn: false,
             working: false,
+            retry_order: RetryOrder::Random,
             begun: 0,
             invoked: 0,
             acknowledged: 0,
@@ -88,346 +89,131 @@ impl Clients {
             processes: 0,
             reread: 0,
             values: 0,
-            audit_due: false,
             service: Service::default(),
             finished: Vec::new(),
         }
     }
 
-    /// The workload begins: every client gets its lanes.
-    pub fn begin<O: Observer>(&mut self, stage: &mut Stage<O>) {
-        self.working = self.workload.operations > 0;
-        for client in 0..self.workload.clients {
-            if self.workload.idle.contains(&Client(client)) {
-                continue;
-            }
-            let lanes = if self.workload.open {
-                1
-            } else {
-                usize::from(self.workload.pipeline.max(1))
-            };
-            stage.choices.about(Matter::Client(client));
-            for _ in 0..lanes {
-                let at =
-                    stage.now + stage.time(Label::of(Topic::Think, client), self.workload.think);
-                self.each[usize::from(client)].lanes.push(at);
-            }
-            self.rearm(stage, client);
-        }
+    /// Continues the process numbers and the session count of the run that this fork audits.
+    pub const fn number_from(&mut self, original: &Self) {
+        self.processes = original.processes;
+        self.asked_for = original.asked_for;
     }
 
-    /// The workload begins nothing more.
-    pub const fn stop(&mut self) {
-        self.working = false;
-    }
-
-    /// No request of the workload that is open now is given up before then, and from now on all
-    /// replicas are asked in turn.
-    pub fn wait_until(&mut self, then: Instant) {
-        self.in_turn = true;
+    /// Keeps the open requests of the workload from timing out before `deadline`, and switches to
+    /// round-robin retries.
+    pub fn wait_until(&mut self, deadline: Instant) {
+        self.retry_order = RetryOrder::RoundRobin;
         let requests = self.each.iter_mut().flat_map(|state| &mut state.requests);
         for request in requests.filter(|request| request.purpose == Purpose::Workload) {
-            request.give_up_at = request.give_up_at.max(then);
+            request.give_up_at = request.give_up_at.max(deadline);
         }
     }
 
-    /// Begins a request on somebody's behalf.
-    pub fn ask<O: Observer>(&mut self, stage: &mut Stage<O>, network: &mut Network, ask: Ask) {
-        let process = self.process(ask.client.0);
-        self.ask_as(stage, network, process, ask);
+    /// Starts a request of the script or of a check.
+    pub fn ask(&mut self, ctx: &mut Context<'_>, network: &mut Network, spec: Ask) {
+        let process = self.process(spec.client.0);
+        self.ask_as(ctx, network, process, spec);
     }
 
-    /// Has a client write something, to see whether anything moves.
-    pub fn ask_write<O: Observer>(
+    /// Starts a write that tests whether the cluster makes progress.
+    pub fn ask_write(
         &mut self,
-        stage: &mut Stage<O>,
+        ctx: &mut Context<'_>,
         network: &mut Network,
         client: Client,
-        patience: Span,
+        timeout: Span,
     ) {
         let process = self.process(client.0);
         self.values += 1;
-        let call = self.keys.write(process, self.values);
-        self.ask_as(
-            stage,
-            network,
-            process,
-            Ask {
-                client,
-                call,
-                purpose: Purpose::Progress,
-                patience,
-                takes_no: false,
-            },
-        );
-    }
-
-    fn ask_as<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        network: &mut Network,
-        process: u32,
-        ask: Ask,
-    ) {
-        let client = ask.client.0;
-        let state = &mut self.each[usize::from(client)];
-        let mut request = Request::new(ask, state.next_asked(), process, stage.now);
-        stage.choices.about(Matter::Request(client, request.number));
-        request.audit = stage
-            .choices
-            .draw(Label::link(Topic::Audit, client, 1), 1 << 32);
-        state.requests.push(request);
-        self.work(stage, network, client);
-    }
-
-    /// A process of the history for the client's next request.
-    fn process(&mut self, client: u16) -> u32 {
-        self.each[usize::from(client)]
-            .processes
-            .pop()
-            .unwrap_or_else(|| {
-                self.processes += 1;
-                self.processes - 1
-            })
-    }
-
-    /// A client's wake-up has come.
-    pub fn on_wake<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        network: &mut Network,
-        client: u16,
-    ) {
-        let state = &mut self.each[usize::from(client)];
-        if state.wake != Some(stage.now) {
-            return;
-        }
-        state.wake = None;
-        self.work(stage, network, client);
-    }
-
-    /// Does all that is due for a client.
-    pub(crate) fn work<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        network: &mut Network,
-        client: u16,
-    ) {
-        self.give_up(stage, client);
-        self.begin_requests(stage, client);
-        self.open_session(stage, network, client);
-        let state = &mut self.each[usize::from(client)];
-        if state.open().is_some() {
-            let mut at = 0;
-            while let Some(request) = self.each[usize::from(client)].requests.get(at) {
-                let gone =
-                    request.next_try <= stage.now && self.attempt(stage, network, client, at);
-                at += usize::from(!gone);
-            }
-        }
-        self.rearm(stage, client);
-    }
-
-    fn rearm<O: Observer>(&mut self, stage: &mut Stage<O>, client: u16) {
-        let lanes = self.working && self.begun < self.workload.operations;
-        let state = &mut self.each[usize::from(client)];
-        let Some(due) = state.due(lanes) else { return };
-        let due = due.max(stage.now);
-        if state.wake.is_none_or(|wake| due < wake) {
-            state.wake = Some(due);
-            stage.agenda.push(due, Due::Client(client));
-        }
-    }
-
-    fn give_up<O: Observer>(&mut self, stage: &mut Stage<O>, client: u16) {
-        let late = |state: &ClientState| {
-            state
-                .requests
-                .iter()
-                .position(|request| request.give_up_at <= stage.now)
+        let spec = Ask {
+            client,
+            call: self.keys.write(process, self.values),
+            purpose: Purpose::Progress,
+            patience: timeout,
+            on_refusal: OnRefusal::Retry,
         };
-        let mut overdue = Vec::new();
-        while let Some(at) = late(&self.each[usize::from(client)]) {
-            overdue.push(self.each[usize::from(client)].requests.remove(at));
-        }
-        for request in overdue {
-            self.end(stage, client, request, Outcome::Unknown);
-        }
+        self.ask_as(ctx, network, process, spec);
     }
 
-    /// Begins the workload's requests whose time has come.
-    fn begin_requests<O: Observer>(&mut self, stage: &mut Stage<O>, client: u16) {
-        while self.working && self.begun < self.workload.operations {
-            let state = &self.each[usize::from(client)];
-            let Some(lane) = state.lanes.iter().position(|at| *at <= stage.now) else {
-                return;
-            };
-            if self.workload.open {
-                stage.choices.about(Matter::Client(client));
-                let next = stage.now
-                    + stage
-                        .time(Label::of(Topic::Think, client), self.workload.think)
-                        .max(Span(1));
-                self.each[usize::from(client)].lanes[lane] = next;
-                if self.each[usize::from(client)].requests.len() >= OPEN_LOOP_MAX {
-                    continue;
-                }
-            } else {
-                self.each[usize::from(client)].lanes.swap_remove(lane);
-            }
-            let number = self.each[usize::from(client)].next_of_workload();
-            stage.choices.about(Matter::Request(client, number));
-            let Some(drawn) = self.keys.draw(&self.workload, client, &mut *stage.choices) else {
-                self.working = false;
-                return;
-            };
-            let takes_no = stage
-                .choices
-                .chance(Label::of(Topic::Refusal, client), 250_000);
-            let [second, audit] = [Topic::Second, Topic::Audit]
-                .map(|topic| stage.choices.draw(Label::of(topic, client), 1 << 32));
-            let process = self.process(client);
-            self.values += 1;
-            let call = self.keys.call(
-                drawn,
-                process,
-                self.values,
-                self.each[usize::from(client)].seen[drawn.key].as_ref(),
-            );
-            self.begun += 1;
-            let ask = Ask {
-                client: Client(client),
-                call,
-                purpose: Purpose::Workload,
-                patience: self.workload.patience,
-                takes_no,
-            };
-            let request = Request {
-                duplicate: drawn.duplicate,
-                second,
-                abandon: drawn.abandon,
-                audit,
-                ..Request::new(ask, number, process, stage.now)
-            };
-            self.each[usize::from(client)].requests.push(request);
-        }
-    }
-
-    /// A request has left the list.
-    pub(crate) fn end<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        client: u16,
-        request: Request,
-        outcome: Outcome,
-    ) {
+    fn ask_as(&mut self, ctx: &mut Context<'_>, network: &mut Network, process: u32, spec: Ask) {
+        let client = spec.client.0;
         let state = &mut self.each[usize::from(client)];
-        let unknown = outcome == Outcome::Unknown;
-        if request.attempts > 0 {
-            let asked = (request.since.time, &request.call);
-            self.service.ended(stage.now, client, asked, &outcome);
-            stage.mark(
-                Mark::Returned,
-                u64::from(client) << 8 | u64::from(unknown),
-                u64::from(request.process),
-            );
-            stage.emit(&Event::Returned {
-                process: request.process,
-                client: state.number,
-                outcome: &outcome,
-            });
-        }
-        if unknown && request.attempts > 0 {
-            stage.reached(Milestone::UnknownOutcome);
-            state.past.push(request.past(None));
-        } else {
-            state.processes.push(request.process);
-        }
-        if let Outcome::Ok { result, .. } = &outcome {
-            if let Some(key) = self.keys.index(&request.call.key) {
-                saw(&mut state.seen[key], &request.call.action, result);
-            }
-            // What was asked once is answered once.
-            let again = request.attempts > 1 || request.copied;
-            if again && request.call.action == Action::Get {
-                state.past.push(request.past(Some(result)));
-            }
-            self.acknowledged += 1;
-            if request.purpose == Purpose::Workload {
-                self.by_kind[request.call.action.kind()].answered += 1;
-            }
-        }
-        if request.purpose == Purpose::Workload && !self.workload.open {
-            stage.choices.about(Matter::Client(client));
-            let next = stage.now + stage.time(Label::of(Topic::Think, client), self.workload.think);
-            state.lanes.push(next);
-        }
-        if request.purpose != Purpose::Workload {
-            self.finished.push(Finished {
-                client: state.number,
-                purpose: request.purpose,
-                call: request.call,
-                outcome,
-            });
+        let mut request = Request::new(spec, state.next_asked(), process, ctx.now);
+        ctx.choices.about(Matter::Request(client, request.number));
+        let label = Label::link(Topic::Audit, client, 1);
+        request.audit = ctx.choices.draw(label, 1 << 32);
+        state.requests.push(request);
+        self.work(ctx, network, client);
+    }
+
+    /// Returns a free history process of `client`, or allocates a new one.
+    fn process(&mut self, client: u16) -> u32 {
+        let free = self.each[usize::from(client)].processes.pop();
+        free.unwrap_or_else(|| {
+            self.processes += 1;
+            self.processes - 1
+        })
+    }
+
+    /// Handles a timer of `client`, unless a newer timer has replaced it.
+    pub fn on_wake(&mut self, ctx: &mut Context<'_>, network: &mut Network, client: u16) {
+        let timer = &mut self.each[usize::from(client)].wake;
+        if timer.take_if(|time| *time == ctx.now).is_some() {
+            self.work(ctx, network, client);
         }
     }
 
-    /// Everything that is open ends as unknown.
-    pub fn close<O: Observer>(&mut self, stage: &mut Stage<O>) {
-        self.working = false;
-        for client in 0..self.each.len() {
-            for request in std::mem::take(&mut self.each[client].requests) {
-                self.end(
-                    stage,
-                    u16::try_from(client).expect("clients are numbered by 16 bits"),
-                    request,
-                    Outcome::Unknown,
-                );
-            }
+    /// Does everything that is due for `client`: timeouts, new requests, registration and retries.
+    fn work(&mut self, ctx: &mut Context<'_>, network: &mut Network, client: u16) {
+        self.give_up(ctx, client);
+        self.begin_requests(ctx, client);
+        self.open_session(ctx, network, client);
+        if self.each[usize::from(client)].open().is_some() {
+            self.send_due_requests(ctx, network, client);
+        }
+        self.rearm(ctx, client);
+    }
+
+    /// Sets a timer for the next action of `client`, unless an earlier timer is pending.
+    fn rearm(&mut self, ctx: &mut Context<'_>, client: u16) {
+        let has_work = self.has_work_left();
+        let state = &mut self.each[usize::from(client)];
+        let Some(due) = state.due(has_work) else {
+            return;
+        };
+        let due = due.max(ctx.now);
+        if state.wake.is_none_or(|pending| due < pending) {
+            state.wake = Some(due);
+            ctx.queue.push(due, Due::Client(client));
         }
     }
 
-    /// Counts processes and sessions on from where another world left off.
-    pub const fn number_from(&mut self, other: &Self) {
-        self.processes = other.processes;
-        self.asked_for = other.asked_for;
-    }
-
-    /// Requests that are open for this purpose.
+    /// Returns the number of open requests that have `purpose`.
     pub fn open_for(&self, purpose: Purpose) -> usize {
-        self.each
-            .iter()
-            .flat_map(|state| &state.requests)
-            .filter(|request| request.purpose == purpose)
-            .count()
+        let requests = self.each.iter().flat_map(|state| &state.requests);
+        requests.filter(|it| it.purpose == purpose).count()
     }
 
-    /// How many clients there are, the readers included.
+    /// Returns the number of clients, including those that are reserved for checks.
     pub const fn count(&self) -> usize {
         self.each.len()
     }
 
-    /// Clients of the workload that are not idle, or the first of all when there are none.
+    /// Returns the workload's clients that are not idle, or the first client if there are none.
     pub fn workers(&self) -> Vec<Client> {
-        let works = |client: &Client| !self.workload.idle.contains(client);
-        let workers = (0..self.workload.clients).map(Client).filter(works);
-        let mut workers: Vec<Client> = workers.collect();
-        if workers.is_empty() {
-            workers.push(Client(0));
+        let mut active: Vec<Client> = (0..self.workload.clients).map(Client).collect();
+        active.retain(|client| !self.workload.idle.contains(client));
+        if active.is_empty() {
+            active.push(Client(0));
         }
-        workers
+        active
     }
-}
 
-fn saw(
-    seen: &mut Option<synod_linearizability::history::operation::Text>,
-    action: &Action,
-    result: &Return,
-) {
-    match (action, result) {
-        (_, Return::Value(value) | Return::Mismatch(value)) => seen.clone_from(value),
-        (Action::Put(new) | Action::Cas { new, .. }, Return::Done) => *seen = Some(new.clone()),
-        (Action::Delete, Return::Done) => *seen = None,
-        (Action::Get | Action::Append(_), Return::Done) => {}
+    /// Returns the counts of the workload's operations, for each kind that was sent at least once.
+    pub fn operations_by_kind(&self) -> BTreeMap<String, Operations> {
+        let kinds = Action::KINDS.into_iter().map(str::to_owned);
+        let counts = kinds.zip(self.by_kind);
+        counts.filter(|(_, counts)| counts.sent > 0).collect()
     }
 }

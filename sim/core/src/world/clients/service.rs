@@ -1,5 +1,4 @@
-//! What clients see of the cluster: what each was answered, how long it waited, and for how long
-//! nobody was answered.
+//! The service that clients experience: the responses, their latency, and the longest outage.
 
 use std::hash::{Hash, Hasher};
 
@@ -9,30 +8,37 @@ use synod_linearizability::history::operation::Call;
 use synod_reports::record::{Costs, Service as Record};
 use xxhash_rust::xxh3::Xxh3Default;
 
-/// What was seen so far.
+/// The statistics of the operations so far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Service {
-    /// By client, a hash of what it asked and heard, in its order, whatever the time.
+    /// For each client, a hash of its calls and their outcomes, in order and without times.
     heard: Vec<u64>,
-    /// How long answers took, in microseconds.
+    /// The latency of each acknowledged operation, in microseconds.
     waits: Vec<u32>,
-    /// Requests that are under way.
+    /// The number of open operations.
     open: u32,
-    /// Since when some are, and nobody was answered.
+    /// The start of the current period with open operations and no acknowledgement.
     silent_since: Option<Instant>,
+    /// The longest such period that has ended.
     longest_silence: Span,
 }
 
 impl Service {
-    /// A client asks.
+    /// Records the invocation of an operation.
     pub fn asked(&mut self, now: Instant) {
         self.open += 1;
         self.silent_since.get_or_insert(now);
     }
 
-    /// What a client asked is over.
-    pub fn ended(&mut self, now: Instant, client: u16, asked: (Instant, &Call), outcome: &Outcome) {
-        let (began, call) = asked;
+    /// Records the end of an operation that was invoked at `began`.
+    pub fn ended(
+        &mut self,
+        now: Instant,
+        client: u16,
+        began: Instant,
+        call: &Call,
+        outcome: &Outcome,
+    ) {
         let client = usize::from(client);
         if self.heard.len() <= client {
             self.heard.resize(client + 1, 0);
@@ -62,11 +68,11 @@ impl Service {
         }
     }
 
-    /// As it is kept of a run.
+    /// Returns the statistics in the format of a run's result.
     pub fn record(&self, now: Instant, costs: &Costs) -> Record {
         let mut waits = self.waits.clone();
         waits.sort_unstable();
-        let at = |percent: usize| {
+        let percentile = |percent: usize| {
             let last = waits.len().saturating_sub(1);
             waits.get(last * percent / 100).copied().unwrap_or(0).into()
         };
@@ -75,9 +81,9 @@ impl Service {
         self.heard.hash(&mut answers);
         Record {
             answers: format!("{:016x}", answers.finish()),
-            wait_p50: at(50),
-            wait_p99: at(99),
-            wait_max: at(100),
+            wait_p50: percentile(50),
+            wait_p99: percentile(99),
+            wait_max: percentile(100),
             longest_silence: self.longest_silence.max(silence).0 / 1000,
             costs: Costs {
                 answered: waits.len() as u64,
@@ -111,16 +117,16 @@ mod tests {
     }
 
     #[test]
-    fn waits_and_silences_are_those_of_clients() {
+    fn latencies_and_outages_count_only_while_requests_are_open() {
         let mut service = Service::default();
         let call = get("k");
         service.asked(at(10));
-        service.ended(at(12), 0, (at(10), &call), &ok());
-        // Nobody asks anything for long, which is no silence.
+        service.ended(at(12), 0, at(10), &call, &ok());
+        // A long period without open requests is not an outage.
         service.asked(at(500));
         service.asked(at(510));
-        service.ended(at(540), 1, (at(510), &call), &ok());
-        service.ended(at(600), 0, (at(500), &call), &ok());
+        service.ended(at(540), 1, at(510), &call, &ok());
+        service.ended(at(600), 0, at(500), &call, &ok());
         service.asked(at(700));
         let record = service.record(at(705), &Costs::default());
         assert_eq!(
@@ -135,19 +141,19 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_the_same_whatever_the_time_and_whoever_is_first() {
-        let heard = |order: &[(u16, u64, Outcome)], key: &str| {
+    fn response_hash_ignores_times_and_the_order_between_clients() {
+        let hash = |order: &[(u16, u64, Outcome)], key: &str| {
             let (mut service, call) = (Service::default(), get(key));
             for (client, millis, outcome) in order {
                 service.asked(at(*millis));
-                service.ended(at(millis + 5), *client, (at(*millis), &call), outcome);
+                service.ended(at(millis + 5), *client, at(*millis), &call, outcome);
             }
             service.record(at(1000), &Costs::default()).answers
         };
-        let one = heard(&[(0, 1, ok()), (1, 2, Outcome::Fail)], "k");
-        assert_eq!(one, heard(&[(1, 7, Outcome::Fail), (0, 9, ok())], "k"));
-        assert_ne!(one, heard(&[(0, 1, ok()), (1, 2, Outcome::Unknown)], "k"));
-        assert_ne!(one, heard(&[(0, 1, ok()), (1, 2, Outcome::Fail)], "j"));
-        assert_ne!(one, heard(&[(1, 1, ok()), (0, 2, Outcome::Fail)], "k"));
+        let base = hash(&[(0, 1, ok()), (1, 2, Outcome::Fail)], "k");
+        assert_eq!(base, hash(&[(1, 7, Outcome::Fail), (0, 9, ok())], "k"));
+        assert_ne!(base, hash(&[(0, 1, ok()), (1, 2, Outcome::Unknown)], "k"));
+        assert_ne!(base, hash(&[(0, 1, ok()), (1, 2, Outcome::Fail)], "j"));
+        assert_ne!(base, hash(&[(1, 1, ok()), (0, 2, Outcome::Fail)], "k"));
     }
 }

@@ -1,8 +1,9 @@
-//! What clients ask on their own: which operation, on which key, with which value.
+//! The content of the workload: the operation, the key and the value of each request.
 //!
-//! A third of the keys take appends only (`a0`, `a1`, ...; never a put, a compare-and-set or a
-//! delete); the others are called `k0`, `k1`, ... Every written value is unique in the run: `p3.17`
-//! is the 17th of process 3. Appended tags end in `;`, so none is a part of another.
+//! If the workload mixes appends with other writes, a third of the keys (`a0`, `a1`, ...) take only
+//! appends and reads. The other keys are `k0`, `k1`, ... Every written value is unique in the run:
+//! `p3.17` is value number 17, written by process 3. Appended values end in `;`, so that none is a
+//! substring of another.
 
 use std::sync::Arc;
 
@@ -13,21 +14,26 @@ use synod_scenario::plan::{Plan, Verb, Workload};
 /// The keys of a run.
 #[derive(Clone, Debug)]
 pub(crate) struct Keys {
-    /// Values are padded to so many bytes.
+    /// Values of puts and compare-and-sets are padded to this many bytes.
     value_size: usize,
-    /// Keys for everything but appends; then keys for appends only; then those that only a script
-    /// names; last the one that the check of progress writes.
+    /// All keys, in this order: the plain keys, the append-only keys, the keys that only the script
+    /// uses, and the key that liveness checks write.
     pub names: Arc<[Text]>,
+    /// The number of plain keys, which take every operation except appends.
     plain: usize,
+    /// The number of append-only keys.
     appended: usize,
 }
 
-/// An operation that was drawn but has no value yet.
+/// A random operation that has no value yet.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Drawn {
+    /// The index into [`Keys::names`].
     pub key: usize,
     pub kind: Kind,
+    /// Whether the first attempt goes to two replicas at once.
     pub duplicate: bool,
+    /// Whether the client gives up right after the first attempt.
     pub abandon: bool,
 }
 
@@ -43,8 +49,8 @@ pub(crate) enum Kind {
 impl Keys {
     pub fn of(plan: &Plan) -> Self {
         let (mix, keys) = (plan.workload.mix, usize::from(plan.workload.keys));
-        let others = mix.put + mix.cas + mix.delete > 0;
-        let appended = match (mix.append > 0, others) {
+        let has_other_writes = mix.put + mix.cas + mix.delete > 0;
+        let appended = match (mix.append > 0, has_other_writes) {
             (false, _) => 0,
             (true, false) => keys,
             (true, true) if keys < 2 => 0,
@@ -80,7 +86,9 @@ impl Keys {
         }
     }
 
-    /// Draws a client's next operation: always a word for each decision, whatever comes of it.
+    /// Draws the next operation of `client`, or returns `None` if there are no keys or no weights.
+    ///
+    /// Each decision draws exactly once, so that no decision shifts the random stream of another.
     pub fn draw(
         &self,
         workload: &Workload,
@@ -99,26 +107,27 @@ impl Keys {
         if total == 0 || self.plain + self.appended == 0 {
             return None;
         }
-        let mut at = choices.draw(Label::of(Topic::Operation, client), total);
+        let mut ticket = choices.draw(Label::of(Topic::Operation, client), total);
         let mut kind = Kind::Get;
-        for (one, weight) in weights {
-            if at < u64::from(weight) {
-                kind = one;
+        for (candidate, weight) in weights {
+            if ticket < u64::from(weight) {
+                kind = candidate;
                 break;
             }
-            at -= u64::from(weight);
+            ticket -= u64::from(weight);
         }
         let word = choices.draw(Label::of(Topic::Key, client), 1 << 32);
         let hot = (u64::from(workload.hot) << 32) / u64::from(CERTAIN);
-        let place = |low: usize, count: usize| {
-            let even = word.saturating_sub(hot) * count as u64;
-            let part = even.checked_div((1 << 32) - hot).unwrap_or(0);
-            low + usize::try_from(part).expect("below a usize")
+        // A draw below `hot` picks the first key of the range, and the rest are uniform.
+        let pick = |first: usize, count: usize| {
+            let scaled = word.saturating_sub(hot) * count as u64;
+            let offset = scaled.checked_div((1 << 32) - hot).unwrap_or(0);
+            first + usize::try_from(offset).expect("the offset is less than the count")
         };
         let key = match kind {
-            Kind::Append if self.appended > 0 => place(self.plain, self.appended),
-            Kind::Get => place(0, self.plain + self.appended),
-            _ => place(0, self.plain.max(1)),
+            Kind::Append if self.appended > 0 => pick(self.plain, self.appended),
+            Kind::Get => pick(0, self.plain + self.appended),
+            _ => pick(0, self.plain.max(1)),
         };
         if kind == Kind::Append && self.appended == 0 {
             kind = Kind::Put;
@@ -138,7 +147,7 @@ impl Keys {
         })
     }
 
-    /// The call, now that the process is known.
+    /// Completes `drawn` with a unique value. A compare-and-set expects `last_seen`.
     pub fn call(&self, drawn: Drawn, process: u32, number: u32, last_seen: Option<&Text>) -> Call {
         let action = match drawn.kind {
             Kind::Get => Action::Get,
@@ -156,17 +165,21 @@ impl Keys {
         }
     }
 
-    /// A value that nobody else writes.
+    /// Returns a value that is unique in the run.
     fn value(&self, process: u32, number: u32) -> Text {
         let mut value = format!("p{process}.{number}").into_bytes();
         value.resize(self.value_size.max(value.len()), FILLER);
         value.into()
     }
 
-    /// A write that must succeed, on a key that sees nothing else, so that it spoils nothing for
-    /// checks of the others.
+    /// Returns a write for a liveness check. It has its own key, so that it does not overwrite the
+    /// values that audits read.
     pub fn write(&self, process: u32, number: u32) -> Call {
-        let key = self.names.last().expect("the last key is for this").clone();
+        let key = self
+            .names
+            .last()
+            .expect("the progress key always exists")
+            .clone();
         Call {
             key,
             action: Action::Put(text(&format!("p{process}.{number}"))),
@@ -207,7 +220,7 @@ mod tests {
         for _ in 0..2000 {
             let drawn = keys
                 .draw(&plan.workload, 0, &mut choices)
-                .expect("there are weights");
+                .expect("the mix has weights");
             seen[drawn.key] += 1;
             match drawn.kind {
                 Kind::Append => assert!(drawn.key >= 4),
@@ -219,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn the_key_of_progress_is_nobody_elses() {
+    fn progress_key_differs_from_the_keys_of_the_script() {
         let mut plan = testing::plan(3);
         let last = |plan: &Plan| Keys::of(plan).names.last().cloned();
         assert_eq!(last(&plan), Some(text("progress")));
@@ -240,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hot_key_gets_its_share_and_the_others_the_rest() {
+    fn hot_key_gets_its_share_and_the_rest_is_uniform() {
         let mut plan = testing::plan(3);
         plan.workload.keys = 4;
         plan.workload.mix = Mix {
@@ -257,7 +270,7 @@ mod tests {
             let mut seen = [0_usize; 4];
             for _ in 0..2000 {
                 let drawn = keys.draw(&plan.workload, 0, &mut choices);
-                seen[drawn.expect("there are weights").key] += 1;
+                seen[drawn.expect("the mix has weights").key] += 1;
             }
             let close = |(seen, expected): (&usize, usize)| seen.abs_diff(expected) < 90;
             assert!(seen.iter().zip(expected).all(close), "{hot}: {seen:?}");
@@ -265,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tag_is_no_part_of_another() {
+    fn appended_value_is_not_a_substring_of_another() {
         let plan = testing::plan(3);
         let keys = Keys::of(&plan);
         let drawn = Drawn {
@@ -275,8 +288,10 @@ mod tests {
             abandon: false,
         };
         let tag = |process, number| match keys.call(drawn, process, number, None).action {
-            Action::Append(tag) => String::from_utf8(tag.to_vec()).expect("tags are text"),
-            _ => unreachable!("an append"),
+            Action::Append(tag) => {
+                String::from_utf8(tag.to_vec()).expect("appended values are UTF-8")
+            }
+            _ => unreachable!("the operation is an append"),
         };
         assert_eq!(tag(3, 1), "p3.1;");
         assert!(!tag(3, 17).contains(&tag(3, 1)) && !tag(13, 1).contains(&tag(3, 1)));

@@ -1,18 +1,20 @@
-//! In which slots a replica says that it has voted. Milestones go by it, and no check.
+//! The slots in which a replica reports that it has accepted a value. Only milestones use this
+//! state, and no check does.
 
 use std::collections::BTreeMap;
 
-/// Slots in a word.
+/// The number of slots in one word of the bitmap.
 const WORD: u64 = u64::BITS as u64;
-/// So many words are remembered, the newest. Of an older vote nothing is said.
+/// The number of words that are kept. Accepts in older words are forgotten.
 const WORDS: usize = 64;
 
-/// The votes of one boot.
+/// The accepts of one replica in its current boot.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Voted {
-    /// A bit for each slot.
+    /// A sparse bitmap with one bit for each slot.
     words: BTreeMap<u64, u64>,
-    /// The first slot that it did not come back with, if it had voted there in the boot before.
+    /// The first slot that the last recovery did not restore, if the replica had accepted a value
+    /// there in the previous boot.
     lacks: Option<u64>,
 }
 
@@ -24,27 +26,28 @@ impl Voted {
         }
     }
 
-    /// Behind the last slot with a vote.
+    /// Returns one more than the highest slot with an accept, or 0.
     pub fn end(&self) -> u64 {
         self.words.last_key_value().map_or(0, |(word, bits)| {
             (word * WORD).saturating_add(WORD - u64::from(bits.leading_zeros()))
         })
     }
 
-    /// Another boot begins, with all slots below this one.
+    /// Starts a new boot whose recovery has restored all slots below `slot`.
     pub fn comes_back(&mut self, slot: u64) {
         let bits = self.words.get(&(slot / WORD)).copied().unwrap_or(0);
         self.lacks = (bits >> (slot % WORD) & 1 == 1).then_some(slot);
         self.words.clear();
     }
 
-    /// Its log is damaged. Only one that says how far all is chosen has lost the first slot that it lacks for
-    /// certain, and had that durably: another may have the vote, or may never have synced it.
+    /// Records the start of a log repair. The accept in the first missing slot is certain to have
+    /// been durable and then lost only if the log shows that slot as committed (`is_chosen`).
+    /// Otherwise the replica may still have the accept, or may never have synced it.
     pub fn repairs(&mut self, is_chosen: bool) {
         self.lacks.take_if(|_| !is_chosen);
     }
 
-    /// Whether a repair of the slots below this one has made up for a vote.
+    /// Returns whether a repair of the slots below `below` restores a lost accept.
     pub fn lost_one_below(&self, below: u64) -> bool {
         self.lacks.is_some_and(|slot| slot < below)
     }

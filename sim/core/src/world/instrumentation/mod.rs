@@ -1,84 +1,161 @@
-//! What a process says that it did: passed on to whoever observes the run, and counted.
+//! Replica state that the engine reports about itself through instrumentation events.
 
-pub(super) mod accepted_slots;
+mod accepted_slots;
 
 use synod_adapter::fact::Fact;
 use synod_adapter::ids::Node;
-use synod_check::trace::event::Event;
-use synod_check::trace::observer::Observer;
+use synod_adapter::process::Subject;
 
-use crate::world::tally::Milestone;
-use crate::world::world::World;
+use self::accepted_slots::Voted;
+use super::config::RunConfig;
+use super::context::Context;
+use super::tally::Milestone;
 
-impl<O: Observer> World<O> {
-    pub(in crate::world) fn tell_facts(&mut self, node: usize) {
-        let who = Node(u8::try_from(node).expect("at most 9 replicas"));
-        let mut facts = std::mem::take(&mut self.facts);
-        for fact in facts.drain(..) {
-            match &fact {
-                Fact::Recovered {
-                    chosen_below, torn, ..
-                } => {
-                    if *torn {
-                        self.stage.reached(Milestone::TornTailCut);
-                    }
-                    if *chosen_below > 0 {
-                        self.stage.reached(Milestone::RecoveredWithLog);
-                    }
-                    self.applied[node] = *chosen_below;
-                    self.voted[node].comes_back(*chosen_below);
-                }
-                _ if self.blind => {}
-                Fact::FellBack => self.stage.reached(Milestone::FellBack),
-                Fact::Resumed => self.stage.reached(Milestone::TransferResumed),
-                Fact::FoundDamage(file) => {
-                    self.stage.reached(Milestone::DamageFound);
-                    if !self.ledger.explains_damage(who) {
-                        self.complains(who, &format!("it takes {file} for damaged"), true);
-                    }
-                }
-                Fact::Voted { slot, .. } => self.voted[node].insert(*slot),
-                Fact::Repairs { is_chosen } => {
-                    self.voted[node].repairs(*is_chosen);
-                    self.machines[node].repairs = true;
-                    // No replica can tell a bad sector from read errors that outlast its retries.
-                    if !self.ledger.reads_kept_failing(who) {
-                        self.distrusts(who, "its log is damaged", true);
-                    }
-                }
-                Fact::Repaired { below, .. } => {
-                    self.machines[node].repairs = false;
-                    self.stage.reached(Milestone::Repaired);
-                    if self.voted[node].lost_one_below(*below) {
-                        self.stage.reached(Milestone::LostVoteRepaired);
-                    }
-                }
-                Fact::Campaigned(_) => self.campaigns += 1,
-                Fact::Chosen { slot, .. } => self.chosen = self.chosen.max(slot + 1),
-                Fact::Decided { below } => self.chosen = self.chosen.max(*below),
-                Fact::Applied { slot, .. } => {
-                    self.applied[node] = self.applied[node].max(slot + 1);
-                    // Some engines say no more than this of what is chosen.
-                    self.chosen = self.chosen.max(slot + 1);
-                }
-                Fact::Installed { below, .. } if *below > self.applied[node] => {
-                    self.applied[node] = *below;
-                    // Who does not tell what it came back with may have gone on from its own.
-                    if Milestone::SnapshotInstalled.can_show(self.subject) {
-                        self.stage.reached(Milestone::SnapshotInstalled);
-                        if self.voted[node].end() > *below {
-                            self.stage.reached(Milestone::InstalledBeforeVotes);
-                        }
-                    }
-                }
-                _ => {}
-            }
-            self.stage.emit(&Event::Fact {
-                node: who,
-                fact: &fact,
-            });
+/// The use that a run makes of instrumentation events.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Mode {
+    /// The engine emits no events.
+    Off,
+    /// Events reach the observer, but do not affect the verdict.
+    TraceOnly,
+    /// Events reach the observer, and checks use them.
+    Checked,
+}
+
+/// The state that one replica has reported.
+#[derive(Clone, Debug, Default)]
+struct ReplicaReport {
+    /// The replica has applied all slots below this one.
+    applied: u64,
+    accepted: Voted,
+    /// Whether the replica is repairing a corrupt log, and so stays out of quorums.
+    repairing: bool,
+}
+
+/// The state that the replicas have reported.
+#[derive(Clone, Debug)]
+pub(super) struct Instrumentation {
+    mode: Mode,
+    replicas: Vec<ReplicaReport>,
+    /// One more than the highest slot that any replica has reported as committed.
+    pub committed: u64,
+    /// The number of campaigns that replicas have reported.
+    pub campaigns: u64,
+    /// Reused for the events of every step. Empty between steps.
+    pub buffer: Vec<Fact>,
+}
+
+impl Instrumentation {
+    pub fn new(config: &RunConfig) -> Self {
+        Self {
+            mode: if config.setup.probe.tells_facts() {
+                Mode::Checked
+            } else {
+                Mode::Off
+            },
+            replicas: vec![ReplicaReport::default(); config.plan.cluster.replicas.into()],
+            committed: 0,
+            campaigns: 0,
+            buffer: Vec::new(),
         }
-        self.facts = facts;
+    }
+
+    /// Returns whether events are collected from the engine.
+    #[inline]
+    pub const fn is_enabled(&self) -> bool {
+        !matches!(self.mode, Mode::Off)
+    }
+
+    /// Returns whether checks may use the events.
+    #[inline]
+    pub const fn is_checked(&self) -> bool {
+        matches!(self.mode, Mode::Checked)
+    }
+
+    /// Keeps later events from affecting the verdict.
+    pub const fn exclude_from_checks(&mut self) {
+        if self.is_checked() {
+            self.mode = Mode::TraceOnly;
+        }
+    }
+
+    /// Returns the number of slots that `node` has reported as applied.
+    pub fn applied(&self, node: Node) -> u64 {
+        self.replicas[usize::from(node.0)].applied
+    }
+
+    pub fn is_repairing(&self, node: Node) -> bool {
+        self.replicas[usize::from(node.0)].repairing
+    }
+
+    pub fn on_boot(&mut self, node: Node) {
+        self.replicas[usize::from(node.0)].applied = 0;
+    }
+
+    pub fn on_process_end(&mut self, node: Node) {
+        self.replicas[usize::from(node.0)].repairing = false;
+    }
+
+    /// Updates the reported state of `node`, and counts the milestones that `fact` shows.
+    #[inline]
+    pub fn record(
+        &mut self,
+        ctx: &mut Context<'_>,
+        subject: &dyn Subject,
+        node: Node,
+        fact: &Fact,
+    ) {
+        let is_checked = self.is_checked();
+        let replica = &mut self.replicas[usize::from(node.0)];
+        match *fact {
+            Fact::Recovered {
+                chosen_below, torn, ..
+            } => {
+                if torn {
+                    ctx.count_milestone(Milestone::TornTailCut);
+                }
+                if chosen_below > 0 {
+                    ctx.count_milestone(Milestone::RecoveredWithLog);
+                }
+                replica.applied = chosen_below;
+                replica.accepted.comes_back(chosen_below);
+            }
+            _ if !is_checked => {}
+            Fact::FellBack => ctx.count_milestone(Milestone::FellBack),
+            Fact::Resumed => ctx.count_milestone(Milestone::TransferResumed),
+            Fact::FoundDamage(_) => ctx.count_milestone(Milestone::DamageFound),
+            Fact::Voted { slot, .. } => replica.accepted.insert(slot),
+            Fact::Repairs { is_chosen } => {
+                replica.accepted.repairs(is_chosen);
+                replica.repairing = true;
+            }
+            Fact::Repaired { below, .. } => {
+                replica.repairing = false;
+                ctx.count_milestone(Milestone::Repaired);
+                if replica.accepted.lost_one_below(below) {
+                    ctx.count_milestone(Milestone::LostVoteRepaired);
+                }
+            }
+            Fact::Campaigned(_) => self.campaigns += 1,
+            Fact::Chosen { slot, .. } => self.committed = self.committed.max(slot + 1),
+            Fact::Decided { below } => self.committed = self.committed.max(below),
+            Fact::Applied { slot, .. } => {
+                replica.applied = replica.applied.max(slot + 1);
+                // Some engines report commits only by reporting the application.
+                self.committed = self.committed.max(slot + 1);
+            }
+            Fact::Installed { below, .. } if below > replica.applied => {
+                replica.applied = below;
+                // An engine that does not report its recovery may have loaded its own snapshot.
+                if Milestone::SnapshotInstalled.can_show(subject) {
+                    ctx.count_milestone(Milestone::SnapshotInstalled);
+                    if replica.accepted.end() > below {
+                        ctx.count_milestone(Milestone::InstalledBeforeVotes);
+                    }
+                }
+            }
+            _ => {}
+        }
     }
 }
 
@@ -86,49 +163,54 @@ impl<O: Observer> World<O> {
 mod tests {
     use super::*;
     use crate::world::testing;
+    use crate::world::world::World;
+    use synod_adapter::time::Instant;
     use synod_builtin::paxos::Synod;
 
+    /// Handles `facts` as if r1 had emitted them.
+    fn report(world: &mut World<()>, facts: &[Fact]) {
+        let sim = world.sim_mut();
+        sim.instrumentation.buffer.extend_from_slice(facts);
+        sim.process_instrumentation(Node(0));
+    }
+
     #[test]
-    fn what_somebody_applied_is_chosen_and_the_others_lack_it() {
+    fn slot_applied_by_one_replica_puts_the_others_behind() {
         let mut world = testing::world(testing::plan(3), ());
-        world.run_until(synod_adapter::time::Instant(100_000_000));
+        world.run_until(Instant(100_000_000));
         assert!(world.behind(&[Node(1)]).is_empty());
-        let (value, state) = (1, 1);
-        world.facts.push(Fact::Applied {
-            slot: 1000,
-            value,
-            state,
-        });
-        world.tell_facts(0);
-        let lacks = world.behind(&[Node(0), Node(1)]);
+        let (slot, value, state) = (1000, 1, 1);
+        report(&mut world, &[Fact::Applied { slot, value, state }]);
+        let behind = world.behind(&[Node(0), Node(1)]);
         assert!(
-            lacks.len() == 1 && lacks[0].starts_with("r2 has applied"),
-            "{lacks:?}"
+            behind.len() == 1 && behind[0].starts_with("r2 has applied"),
+            "{behind:?}"
         );
     }
 
     #[test]
-    fn what_somebody_takes_for_decided_is_owed_by_all() {
+    fn every_replica_must_apply_slots_reported_as_decided() {
         let mut world = testing::world(testing::plan(3), ());
-        world.run_until(synod_adapter::time::Instant(100_000_000));
-        world.facts.push(Fact::Decided { below: 1000 });
-        world.tell_facts(0);
-        let lacks = world.behind(&[Node(0), Node(1)]);
-        let owes = |lack: &String| lack.ends_with("of 1000 slots");
-        assert!(lacks.len() == 2 && lacks.iter().all(owes), "{lacks:?}");
+        world.run_until(Instant(100_000_000));
+        report(&mut world, &[Fact::Decided { below: 1000 }]);
+        let behind = world.behind(&[Node(0), Node(1)]);
+        let lacks_slots = |line: &String| line.ends_with("of 1000 slots");
+        assert!(
+            behind.len() == 2 && behind.iter().all(lacks_slots),
+            "{behind:?}"
+        );
     }
 
-    /// How often a replica comes by a milestone that votes in slot 1000, and then says this.
+    /// Returns the count of `milestone` after r1 accepts a value in slot 1000 and reports `facts`.
     fn reached(milestone: Milestone, facts: &[Fact]) -> u64 {
         let mut world = testing::world_of(&Synod, testing::plan(3), ());
-        let (slot, ballot, value) = (1000, (1, 0), 1);
-        world.facts.push(Fact::Voted {
-            slot,
-            ballot,
-            value,
-        });
-        world.facts.extend_from_slice(facts);
-        world.tell_facts(0);
+        let accept = Fact::Voted {
+            slot: 1000,
+            ballot: (1, 0),
+            value: 1,
+        };
+        report(&mut world, &[accept]);
+        report(&mut world, facts);
         world.milestones(milestone)
     }
 
@@ -141,31 +223,29 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_is_before_the_votes_that_it_does_not_cover() {
+    fn installed_before_votes_needs_an_accept_above_the_snapshot() {
         let installed = |below| Fact::Installed { below, state: 1 };
-        let before = |facts: &[Fact]| reached(Milestone::InstalledBeforeVotes, facts);
-        assert_eq!(before(&[installed(1000)]), 1);
-        assert_eq!(before(&[installed(1001)]), 0);
+        let count = |facts: &[Fact]| reached(Milestone::InstalledBeforeVotes, facts);
+        assert_eq!(count(&[installed(1000)]), 1);
+        assert_eq!(count(&[installed(1001)]), 0);
         let after_a_crash = [recovered(0), installed(1000)];
-        assert_eq!(before(&after_a_crash), 0, "the vote may be gone");
+        assert_eq!(count(&after_a_crash), 0, "a crash may lose the accept");
     }
 
     #[test]
-    fn a_vote_was_lost_when_a_log_that_goes_on_lacks_its_slot() {
-        let lost = |lacks, is_chosen, below| {
+    fn lost_vote_repaired_needs_a_committed_slot_missing_from_the_log() {
+        let count = |first_missing, is_chosen, below| {
             let ballot = (0, 0);
-            let (repairs, repaired) = (
+            let facts = [
+                recovered(first_missing),
                 Fact::Repairs { is_chosen },
                 Fact::Repaired { ballot, below },
-            );
-            reached(
-                Milestone::LostVoteRepaired,
-                &[recovered(lacks), repairs, repaired],
-            )
+            ];
+            reached(Milestone::LostVoteRepaired, &facts)
         };
-        assert_eq!(lost(1000, true, 1008), 1);
-        assert_eq!(lost(999, true, 1008), 0, "it did not vote there");
-        assert_eq!(lost(1000, true, 1000), 0, "nothing was missing");
-        assert_eq!(lost(1000, false, 1008), 0, "the vote may be there");
+        assert_eq!(count(1000, true, 1008), 1);
+        assert_eq!(count(999, true, 1008), 0, "r1 never accepted in slot 999");
+        assert_eq!(count(1000, true, 1000), 0, "the repair restored no slot");
+        assert_eq!(count(1000, false, 1008), 0, "the accept may still exist");
     }
 }

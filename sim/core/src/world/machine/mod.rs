@@ -1,180 +1,103 @@
-//! One replica's machine: its process, disk and clocks, and what faults do to them.
+//! The machine of a replica: its process, disk and clocks, and the faults that act on them.
+
+mod cluster;
+mod crash;
+mod disk_faults;
+mod input;
 
 use std::collections::VecDeque;
 
 use synod_adapter::ids::{FaultNumber, Node};
-use synod_adapter::process::{Now, Process};
+use synod_adapter::process::{Now, Process, Subject};
 use synod_adapter::time::{Instant, Span};
-use synod_port::files::{DiskError, DiskOk, OpId};
-use synod_scenario::fault::{Keep, Moment};
 
+pub(super) use self::cluster::{BugCounts, Machines};
+pub(super) use self::crash::{CrashTrigger, Death, PendingCrash, RecoveryCrashes};
+pub(super) use self::disk_faults::{DiskFaultState, DiskFaults, FailureRate, LateWrites};
+pub(super) use self::input::{Busy, Command, INBOX_MAX, SessionChange, SessionNotice, Waiting};
 use super::clock::Clock;
-use super::disk::{Disk, Ticket};
-use super::due::{Flight, OpKind};
+use super::context::Context;
+use super::disk::Disk;
+use super::tally::Effect;
 
-/// Inputs that a paused or busy process can have waiting; messages beyond it are lost, as in a full
-/// socket buffer.
-pub(super) const INBOX_MAX: usize = 4096;
-
-/// What the process does.
+/// The state of a replica's process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum State {
-    /// There is none.
+    /// No process exists.
     Down,
-    /// It is scheduled.
+    /// The process exists and is scheduled.
     Up,
-    /// It exists and is not scheduled.
+    /// The process exists, but is not scheduled.
     Paused,
-    /// It stopped by its own will.
+    /// The process stopped itself. If it reported corruption (`damaged`), only a `restart` step of
+    /// the script starts it again.
     Halted { damaged: bool },
 }
 
-/// How a process dies.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Death {
-    Kill,
-    Power(Keep),
-}
-
-/// A death that is to come.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Doom {
-    /// In the next step with outputs; by this fault.
-    InStep(Death, FaultNumber),
-    /// Just before it next does this, in this boot or in a later one.
-    Before(Death, FaultNumber, Moment),
-    /// In the next so many recoveries, each time after so many more disk operations once it is
-    /// drawn; the process comes back after the span.
-    InRecovery {
-        death: Death,
-        by: FaultNumber,
-        deaths: u8,
-        left: Option<u64>,
-        back_after: Option<Span>,
-    },
-}
-
-impl Doom {
-    /// The fault that brings it.
-    pub const fn by(&self) -> FaultNumber {
-        match self {
-            Self::InStep(_, by) | Self::Before(_, by, _) | Self::InRecovery { by, .. } => *by,
-        }
-    }
-
-    pub const fn is_in_recovery(&self) -> bool {
-        matches!(self, Self::InRecovery { .. })
-    }
-}
-
-/// An input that waits for a paused or busy process.
-#[derive(Clone, Debug)]
-pub(super) enum Waiting {
-    Message(Flight),
-    /// A session with this peer, of this number, has begun or ended.
-    Session(Node, u64, bool),
-    Disk(OpId, Result<DiskOk, DiskError>),
-    /// An operator command, and the fault that sent it.
-    Command(Command, FaultNumber),
-    Deadline,
-}
-
-/// An operator command.
+/// The timer that is scheduled for a process's deadline.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Command {
-    Campaign,
-    Snapshot,
+pub(super) struct Wakeup {
+    /// The deadline, in nanoseconds on the replica's monotonic clock.
+    pub deadline: u64,
+    /// The true time at which the timer fires.
+    pub fires_at: Instant,
 }
 
-/// A step that takes time.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Busy {
-    /// The clocks as the step began.
-    pub since: Now,
-    /// How long it takes.
-    pub takes: Span,
+/// Earlier clock readings that a step may use in place of the current time.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct ClockSamples {
+    /// The reading at the start of the slow step that is now finishing.
+    pub step_start: Option<Now>,
+    /// The reading that a paused process may have taken for the first input in its inbox.
+    pub before_pause: Option<Now>,
+    /// `before_pause`, once it is decided that the first step after the pause uses that reading.
+    pub stale: Option<Now>,
 }
 
-/// What injected faults do to a disk. Rates are in parts per million, each with the fault whose
-/// it is.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct DiskFaults {
-    pub sync: Vec<(FaultNumber, u32)>,
-    pub write: Vec<(FaultNumber, u32)>,
-    pub read: Vec<(FaultNumber, u32)>,
-    pub full: bool,
-    pub slow: Span,
-    pub stalled: bool,
-    /// The `late-writes` fault that holds, and its longest delay.
-    pub late_writes: Option<(FaultNumber, Span)>,
-}
-
-/// An operation that a stalled disk holds.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Stalled {
-    pub boot: u32,
-    pub ticket: Ticket,
-    pub op: OpId,
-    pub kind: OpKind,
-}
-
-/// One machine.
+/// The machine of a replica.
 pub(super) struct Machine {
     pub process: Option<Box<dyn Process>>,
     pub state: State,
-    /// How many times a process was started.
+    /// The number of times that a process was started.
     pub boot: u32,
+    /// Whether the process has finished its recovery.
     pub ready: bool,
     pub disk: Disk,
+    pub io: DiskFaultState,
     pub clock: Clock,
-    /// The pending wake-up: the deadline on the monotonic clock that it is for, and its true time.
-    /// Later deadlines are looked at when it comes.
-    pub wake: Option<(u64, Instant)>,
-    /// The deaths that are to come; one in a recovery at most.
-    pub dooms: Vec<Doom>,
-    /// Operations under way of which it was told whether they fail.
-    pub told: Vec<(Ticket, bool)>,
+    pub samples: ClockSamples,
+    /// Whether the wall clock has jumped since the last step.
+    pub jumped: bool,
+    /// Whether the clock rate has changed since the last step.
+    pub drifted: bool,
+    /// The earliest pending timer. A later deadline gets its timer when this one fires.
+    pub wakeup: Option<Wakeup>,
+    /// Crashes that wait for their trigger. At most one has [`CrashTrigger::InRecovery`].
+    pub pending_crashes: Vec<PendingCrash>,
+    /// Inputs that wait because the process is paused or busy.
     pub inbox: VecDeque<Waiting>,
     /// Operator commands that wait until the process is ready and not paused.
-    pub commands: VecDeque<(Command, FaultNumber)>,
-    /// How long each step takes.
+    pub commands: VecDeque<Command>,
+    /// The duration of each step: zero, except under a `slow-cpu` fault.
     pub step_time: Span,
-    /// The step that is being taken, with the first input of the inbox.
+    /// The step in progress, whose input is the first in the inbox.
     pub busy: Option<Busy>,
-    /// The clocks that a step which took time began with.
-    pub sampled: Option<Now>,
-    /// The time that a paused process may have sampled for the first input of its inbox.
-    pub paused_with: Option<Now>,
-    /// The sample that its next step uses instead of the present.
-    pub stale: Option<Now>,
-    pub faults: DiskFaults,
-    pub stalled: Vec<Stalled>,
-    /// When the process last heard of an operation that its disk failed.
-    pub refused: Option<Instant>,
-    /// When the process last got a `NoSpace` error.
-    pub out_of_space_at: Option<Instant>,
-    /// The wall clock has jumped since the last step.
-    pub jumped: bool,
-    /// The rate has changed since the last step.
-    pub drifted: bool,
-    /// The faults that keep the process down, and those that pause it: it comes back, and goes on, when the
-    /// last of them ends.
+    /// The faults that keep the replica down. It restarts when the last of them ends.
     pub downed_by: Vec<FaultNumber>,
+    /// The faults that pause the process. It resumes when the last of them ends.
     pub paused_by: Vec<FaultNumber>,
-    /// The process says that its log is damaged and that it is no witness of what was there.
-    pub repairs: bool,
-    /// It halted by its own will, and was never ready since.
+    /// Whether the replica has halted and has not been ready since.
     pub gave_up: bool,
-    /// The last heal found it running. Should it halt for what was wrong before, it comes back like those that
-    /// had halted.
+    /// Whether the process was running when the fault phase ended. If it then halts because of an
+    /// earlier fault, it is restarted, like the replicas that had already halted.
     pub comes_back: bool,
-    /// It never comes back.
+    /// Whether the replica is down for the rest of the run.
     pub banished: bool,
 }
 
 impl Drop for Machine {
-    /// An engine that panics when it is dropped does so on each replica, and a second panic while the first
-    /// one unwinds would end everything: the others are leaked.
+    /// Leaks the process during a panic. An engine that panics on drop does so on every replica,
+    /// and a second panic during unwinding would abort the simulator.
     fn drop(&mut self) {
         if std::thread::panicking() {
             std::mem::forget(self.process.take());
@@ -183,7 +106,7 @@ impl Drop for Machine {
 }
 
 impl Machine {
-    /// A machine whose process has never run, with this disk.
+    /// Creates a machine that has never started a process.
     pub fn with_disk(disk: Disk, clock: Clock) -> Self {
         Self {
             process: None,
@@ -191,33 +114,26 @@ impl Machine {
             boot: 0,
             ready: false,
             disk,
+            io: DiskFaultState::default(),
             clock,
-            wake: None,
-            dooms: Vec::new(),
-            told: Vec::new(),
+            samples: ClockSamples::default(),
+            jumped: false,
+            drifted: false,
+            wakeup: None,
+            pending_crashes: Vec::new(),
             inbox: VecDeque::new(),
             commands: VecDeque::new(),
             step_time: Span(0),
             busy: None,
-            sampled: None,
-            paused_with: None,
-            stale: None,
-            faults: DiskFaults::default(),
-            stalled: Vec::new(),
-            refused: None,
-            out_of_space_at: None,
-            jumped: false,
-            drifted: false,
             downed_by: Vec::new(),
             paused_by: Vec::new(),
-            repairs: false,
             gave_up: false,
             comes_back: false,
             banished: false,
         }
     }
 
-    /// A copy that goes on independently, unless the process cannot.
+    /// Returns an independent copy, or `None` if the process cannot be copied.
     pub fn fork(&self) -> Option<Self> {
         let process = match &self.process {
             Some(process) => Some(process.fork()?),
@@ -226,57 +142,92 @@ impl Machine {
         Some(Self {
             process,
             disk: self.disk.clone(),
-            told: self.told.clone(),
+            io: self.io.clone(),
+            pending_crashes: self.pending_crashes.clone(),
             inbox: self.inbox.clone(),
             commands: self.commands.clone(),
-            faults: self.faults.clone(),
-            stalled: self.stalled.clone(),
-            dooms: self.dooms.clone(),
             downed_by: self.downed_by.clone(),
             paused_by: self.paused_by.clone(),
             ..*self
         })
     }
 
-    /// The death that is to come in a recovery.
-    pub fn in_recovery(&mut self) -> Option<&mut Doom> {
-        self.dooms.iter_mut().find(|doom| doom.is_in_recovery())
-    }
-
-    /// Whether there is a process, scheduled or not.
+    /// Returns whether a process exists, paused or not.
     pub const fn runs(&self) -> bool {
         matches!(self.state, State::Up | State::Paused)
     }
 
-    /// Whether an input has to wait for others, or takes time itself.
+    /// Returns whether the process has finished its recovery and is not paused.
+    pub fn is_serving(&self) -> bool {
+        self.state == State::Up && self.ready
+    }
+
+    /// Returns whether a new input must go through the inbox, because steps take time or other
+    /// inputs are ahead of it.
+    #[inline]
     pub fn queues(&self) -> bool {
         self.step_time > Span(0) || self.busy.is_some() || !self.inbox.is_empty()
     }
 
-    /// An input comes to a paused process. It may have got the first just before it was stopped, and have
-    /// looked at its clocks; no earlier, as whoever receives and then looks sees no time before that.
+    /// Queues an input for a paused process.
+    ///
+    /// The process may have received the first input and read its clocks just before it was
+    /// stopped. That reading cannot be older than the input's arrival.
     pub fn keep(&mut self, input: Waiting, now: Instant) {
         if self.inbox.is_empty() {
-            self.paused_with = Some(self.clock.now(now));
+            self.samples.before_pause = Some(self.clock.now(now));
         }
         self.inbox.push_back(input);
     }
 
-    /// Forgets everything that dies with the process.
+    /// Returns the clock reading for the step that begins now, and counts the clock faults that
+    /// the step can observe.
+    #[inline]
+    pub fn read_clocks(&mut self, ctx: &mut Context<'_>, subject: &dyn Subject, node: Node) -> Now {
+        let reading = if let Some(stale) = self.samples.stale.take() {
+            ctx.count_effect(Effect::StaleSample, node);
+            stale
+        } else {
+            let step_start = self.samples.step_start.take();
+            step_start.unwrap_or_else(|| self.clock.now(ctx.now))
+        };
+        if std::mem::take(&mut self.jumped) && subject.reads_wall_clock() {
+            ctx.count_effect(Effect::ClockJump, node);
+        }
+        if std::mem::take(&mut self.drifted) {
+            ctx.count_effect(Effect::ClockDrift, node);
+        }
+        reading
+    }
+
+    /// Returns whether the process has a deadline at or before the clock reading `now`.
+    #[inline]
+    pub fn is_deadline_due(&self, now: Now) -> bool {
+        let deadline = self.process.as_ref().and_then(|process| process.deadline());
+        deadline.is_some_and(|deadline| deadline <= now.mono)
+    }
+
+    /// Returns the pending crashes during recovery, if there are any.
+    #[inline]
+    pub fn in_recovery(&mut self) -> Option<(FaultNumber, &mut RecoveryCrashes)> {
+        let mut crashes = self.pending_crashes.iter_mut();
+        crashes.find_map(|crash| match &mut crash.trigger {
+            CrashTrigger::InRecovery(recovery) => Some((crash.fault, recovery)),
+            CrashTrigger::InStep | CrashTrigger::Before(_) => None,
+        })
+    }
+
+    /// Drops the process and all state that ends with it.
     pub fn clear(&mut self) {
         self.process = None;
         self.ready = false;
-        self.wake = None;
-        self.told.clear();
+        self.io.forget_pending_operations();
+        self.samples = ClockSamples::default();
+        self.wakeup = None;
         self.inbox.clear();
         self.commands.clear();
         self.busy = None;
-        self.sampled = None;
         self.paused_by.clear();
-        self.paused_with = None;
-        self.stale = None;
-        self.stalled.clear();
-        self.repairs = false;
         self.comes_back = false;
     }
 }

@@ -1,4 +1,4 @@
-//! One link, one way: what was sent on it, what holds it up, and how long it takes to carry something.
+//! One direction of a network link.
 
 use std::collections::BTreeMap;
 
@@ -6,37 +6,39 @@ use synod_adapter::time::{Instant, Span};
 
 use crate::world::due::Flight;
 
+/// The state of one direction of a link. Its size counts against the run's memory limit.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Link {
-    /// Messages sent.
+    /// The number of messages sent, which is also the next sequence number.
     pub sent: u32,
-    /// One more than the highest number that arrived.
+    /// One more than the highest sequence number that was delivered.
     pub arrived: u32,
-    /// How many partitions cut it.
+    /// The number of partitions that cut the link.
     pub cut: u16,
-    /// How many faults clog it.
+    /// The number of faults that clog the link.
     pub clogged: u16,
-    /// So much faults add to every delay.
+    /// The delay that `slow-link` faults add to every message.
     pub slow: Span,
-    /// When it has carried all that was sent, if its bandwidth is bounded.
+    /// With limited bandwidth, the time at which all queued messages have been transmitted.
     pub free_at: Instant,
-    /// Messages below this number belong to a session that has ended, or were overtaken.
+    /// On an ordered link, the next sequence number to deliver. Messages below it were delivered,
+    /// were overtaken, or belong to a closed session.
     pub floor: u32,
-    /// Messages that came before others that were sent earlier, by number.
+    /// On an ordered link, the messages that wait for earlier ones, by sequence number.
     pub early: BTreeMap<u32, Flight>,
 }
 
 impl Link {
-    /// How long a message waits for those before it, and how long the link takes to carry it, at so many bytes
-    /// a second; what is lost on the way takes as long.
+    /// Queues a message for transmission at `bandwidth` bytes per second, where 0 means unlimited.
+    /// Returns its queueing time and its transmission time. A lost message uses bandwidth too.
     pub fn carry(&mut self, now: Instant, bytes: &[u8], bandwidth: u64) -> (Span, Span) {
         if bandwidth == 0 {
             return (Span(0), Span(0));
         }
         let start = self.free_at.max(now);
-        let carried = Span((bytes.len() as u64).saturating_mul(1_000_000_000) / bandwidth);
-        self.free_at = start + carried;
-        (start - now, carried)
+        let transmission = Span((bytes.len() as u64).saturating_mul(1_000_000_000) / bandwidth);
+        self.free_at = start + transmission;
+        (start - now, transmission)
     }
 }
 
@@ -45,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_carries_one_message_behind_the_other() {
+    fn limited_bandwidth_transmits_messages_one_after_another() {
         let mut link = Link::default();
         let mut carry = |at| link.carry(Instant(at), &[0; 10], 1_000_000_000);
         let waits = [5, 5, 18, 99].map(|at| carry(at).0);

@@ -1,69 +1,70 @@
-//! Faults that are aimed at messages: which of them hit a message when it is sent, and which
-//! messages are kept back until something happens.
+//! Faults that target messages, and the messages that those faults hold back.
 //!
-//! Every fault decides for itself, by streams of its own, whatever the others and the weather said;
-//! so it counts the messages that it means, too, whatever becomes of them. A message that is kept
-//! back arrives when all that it waits for has happened, or when it would have arrived anyway, if that
-//! is later. Those that were kept beyond that arrive at one moment, in the order of sending.
+//! Each fault draws from its own random streams and counts every matching message, regardless of
+//! the other faults and of background faults.
+//!
+//! A held message arrives when all its release conditions have occurred, or at its normal arrival
+//! time if that is later. Overdue messages that are released together arrive at the same instant,
+//! in the order of sending.
 
 use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::Reader;
 use synod_adapter::time::{Instant, Span};
 use synod_check::trace::event::Fate;
-use synod_check::trace::observer::Observer;
 use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
 use synod_scenario::fault::{Aim, MessageFault, Until};
 use synod_scenario::kinds::include;
 
-use crate::world::context::{Stage, both, part, party};
+use crate::world::context::{Context, fraction_of};
 use crate::world::due::{Due, Flight, Port};
 use crate::world::tally::Effect;
 
-/// A fault that holds.
+/// An active fault that targets messages.
 #[derive(Clone, Debug)]
 struct Shot {
     number: FaultNumber,
     from: Vec<Port>,
     to: Vec<Port>,
+    /// The message kinds that match. If empty, all kinds match.
     kinds: Vec<String>,
+    /// If set, the fault affects only this matching message, counted from 1.
     nth: Option<u32>,
-    /// Messages that it meant so far.
+    /// The number of matching messages so far.
     seen: u32,
     fault: MessageFault,
 }
 
-/// A message that is kept back.
+/// A message that is held back.
 #[derive(Clone, Debug)]
 struct Kept {
-    /// Those that have not let it go yet.
+    /// The holds that have not been released.
     by: Vec<Keeper>,
-    /// When it would have arrived.
+    /// The time at which the message would have arrived without the holds.
     due: Instant,
     flight: Flight,
 }
 
-/// What keeps a message back.
+/// The hold of one `hold-back` fault on a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Keeper {
     fault: FaultNumber,
     until: Until,
 }
 
-/// What all faults do to one message.
+/// The combined effect of all targeted faults on one message.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Hits {
     pub lost: bool,
-    /// A copy comes so much later.
+    /// If set, a duplicate arrives this long after the original.
     pub copy: Option<Span>,
-    /// It is damaged, in the way of this word.
+    /// If set, the message is corrupted with this seed.
     pub damage: Option<u64>,
-    /// So much is added to its delay.
+    /// The added delay.
     pub late: Span,
-    /// All that keep it back.
     pub keepers: Vec<Keeper>,
 }
 
-/// All faults that are aimed at messages, and all messages that they keep back.
+/// The active faults that target messages, and the messages that they hold back.
 #[derive(Clone, Default)]
 pub(crate) struct Aimed {
     shots: Vec<Shot>,
@@ -72,18 +73,25 @@ pub(crate) struct Aimed {
 }
 
 impl Aimed {
-    /// A fault begins.
+    /// Returns whether no fault targets messages.
+    #[inline]
+    pub const fn is_empty(&self) -> bool {
+        self.shots.is_empty()
+    }
+
+    /// Starts a fault. `from` and `to` are the resolved senders and receivers of `aim`.
     pub fn begin(
         &mut self,
         number: FaultNumber,
-        ends: (Vec<Port>, Vec<Port>),
+        from: &[Port],
+        to: &[Port],
         aim: &Aim,
         fault: &MessageFault,
     ) {
         self.shots.push(Shot {
             number,
-            from: ends.0,
-            to: ends.1,
+            from: from.to_vec(),
+            to: to.to_vec(),
             kinds: aim.kinds.clone(),
             nth: aim.nth,
             seen: 0,
@@ -91,136 +99,126 @@ impl Aimed {
         });
     }
 
-    /// A fault ends: what it keeps back goes on.
-    pub fn end<O: Observer>(&mut self, stage: &mut Stage<O>, number: FaultNumber) {
-        self.shots.retain(|shot| shot.number != number);
-        self.release(stage, |by, _| by.fault == number);
+    /// Ends a fault and releases its holds.
+    pub fn end(&mut self, ctx: &mut Context<'_>, number: FaultNumber) {
+        self.shots.retain(|filter| filter.number != number);
+        self.release(ctx, |hold, _| hold.fault == number);
     }
 
-    /// Something happened to a node: what waits for that goes on.
-    pub fn happened<O: Observer>(&mut self, stage: &mut Stage<O>, what: Until, who: Node) {
-        let who = Port(who.0.into());
-        self.release(stage, |by, flight| {
-            by.until == what
-                && match what {
+    /// Releases the holds that wait for `event` at `node`.
+    pub fn happened(&mut self, ctx: &mut Context<'_>, event: Until, node: Node) {
+        let port = Port::from(node);
+        self.release(ctx, |hold, packet| {
+            hold.until == event
+                && match event {
                     Until::End | Until::Healed => false,
                     Until::LeaderChanged => true,
-                    Until::Rejoined => flight.from == who,
-                    Until::Campaigned | Until::Elected => flight.to == who,
+                    Until::Rejoined => packet.from == port,
+                    Until::Campaigned | Until::Elected => packet.to == port,
                 }
         });
     }
 
-    /// A partition, or a fault of links, has ended: what waits for that goes on.
-    pub fn healed<O: Observer>(&mut self, stage: &mut Stage<O>) {
-        self.release(stage, |by, _| by.until == Until::Healed);
+    /// Releases the holds that wait for the end of a partition or a link fault.
+    pub fn healed(&mut self, ctx: &mut Context<'_>) {
+        self.release(ctx, |hold, _| hold.until == Until::Healed);
     }
 
-    fn release<O: Observer>(
-        &mut self,
-        stage: &mut Stage<O>,
-        lets_go: impl Fn(&Keeper, &Flight) -> bool,
-    ) {
-        let is_free = |kept: &mut Kept| {
-            kept.by.retain(|by| !lets_go(by, &kept.flight));
-            kept.by.is_empty()
+    /// Removes the holds that match, and schedules each message that has no hold left.
+    fn release(&mut self, ctx: &mut Context<'_>, is_released: impl Fn(&Keeper, &Flight) -> bool) {
+        let is_free = |held: &mut Kept| {
+            held.by.retain(|hold| !is_released(hold, &held.flight));
+            held.by.is_empty()
         };
-        for kept in self.kept.extract_if(.., is_free) {
-            if kept.due < stage.now {
-                let Flight {
-                    from, to, bytes, ..
-                } = &kept.flight;
-                stage.befell(Fate::Late, Effect::HoldBack, (*from, *to), bytes);
+        for held in self.kept.extract_if(.., is_free) {
+            if held.due < ctx.now {
+                ctx.count_message_effect(Fate::Late, Effect::HoldBack, &held.flight);
             }
-            let at = kept.due.max(stage.now);
-            stage.agenda.push(at, Due::Deliver(kept.flight));
+            let arrival = held.due.max(ctx.now);
+            ctx.queue.push(arrival, Due::Deliver(held.flight));
         }
     }
 
-    /// Keeps a message back that would arrive after so long.
-    pub fn keep(&mut self, by: Vec<Keeper>, due: Instant, flight: Flight) {
-        self.kept.push(Kept { by, due, flight });
+    /// Holds back a message that would otherwise arrive at `due`.
+    pub fn keep(&mut self, holds: Vec<Keeper>, due: Instant, packet: Flight) {
+        self.kept.push(Kept {
+            by: holds,
+            due,
+            flight: packet,
+        });
     }
 
-    /// What is kept back of this link goes nowhere any more.
+    /// Discards the held messages of a link.
     pub fn forget(&mut self, link: usize) {
-        self.kept.retain(|kept| kept.flight.link != link);
+        self.kept.retain(|held| held.flight.link != link);
     }
 
-    /// What the faults do to a message that is sent.
-    #[inline]
-    pub fn hits<O: Observer>(
+    /// Applies every matching fault to a message that is being sent.
+    pub fn hits(
         &mut self,
-        stage: &mut Stage<O>,
+        ctx: &mut Context<'_>,
         reader: Option<&'static dyn Reader>,
-        from: Port,
-        to: Port,
-        bytes: &[u8],
+        packet: &Flight,
     ) -> Hits {
-        let mut hits = Hits::default();
-        let mut kind = None;
-        for shot in &mut self.shots {
-            if !shot.from.contains(&from) || !shot.to.contains(&to) {
+        let mut effects = Hits::default();
+        let mut decoded_kind = None;
+        for filter in &mut self.shots {
+            if !filter.from.contains(&packet.from) || !filter.to.contains(&packet.to) {
                 continue;
             }
-            let of = || *kind.get_or_insert_with(|| reader.and_then(|it| it.kind_of(bytes)));
-            if !include(&shot.kinds, of) {
+            let kind = || *decoded_kind.get_or_insert_with(|| reader?.kind_of(&packet.bytes));
+            if !include(&filter.kinds, kind) {
                 continue;
             }
-            shot.seen = shot.seen.saturating_add(1);
-            if shot.nth.is_none_or(|nth| nth == shot.seen) {
-                shot.hit(stage, from, to, &mut hits);
+            filter.seen = filter.seen.saturating_add(1);
+            if filter.nth.is_none_or(|nth| nth == filter.seen) {
+                filter.hit(ctx, packet, &mut effects);
             }
         }
-        hits
+        effects
     }
 
-    /// The messages that are kept back.
+    /// Returns the messages that are held back.
     pub fn kept(&self) -> impl Iterator<Item = &Flight> {
-        self.kept.iter().map(|kept| &kept.flight)
-    }
-
-    /// Bytes of the messages that are kept back.
-    pub fn accounted_bytes(&self) -> usize {
-        self.kept.iter().map(|kept| kept.flight.bytes.len()).sum()
+        self.kept.iter().map(|held| &held.flight)
     }
 }
 
 impl Shot {
-    /// Decides about a message, and adds to what the faults before did to it.
-    fn hit<O: Observer>(&self, stage: &mut Stage<O>, from: Port, to: Port, hits: &mut Hits) {
-        let (a, b) = (party(from, stage.replicas), party(to, stage.replicas));
-        let at = FaultAt::link(self.number, a, b);
-        stage.choices.about(Matter::Fault(at));
+    /// Decides whether the fault affects a matching message, and adds the result to `effects`.
+    fn hit(&self, ctx: &mut Context<'_>, packet: &Flight, effects: &mut Hits) {
+        let (from, to) = (ctx.stream_id(packet.from), ctx.stream_id(packet.to));
+        let source = FaultAt::link(self.number, from, to);
+        let label = |topic| Label::fault(topic, source);
+        ctx.choices.about(Matter::Fault(source));
         let fired = match self.fault {
             MessageFault::Lose(ppm) => {
-                let label = Label::fault(Topic::FaultLoss, at);
-                let lost = stage.choices.chance(label, ppm);
-                hits.lost |= lost;
+                let lost = ctx.choices.chance(label(Topic::FaultLoss), ppm);
+                effects.lost |= lost;
                 lost
             }
             MessageFault::Duplicate { ppm, later } => {
-                let again = both(stage, Label::fault(Topic::FaultDuplicate, at), ppm);
-                hits.copy = hits.copy.or(again.map(|word| part(word, later)));
-                again.is_some()
+                let bits = ctx.draw_fault_bits(label(Topic::FaultDuplicate), ppm);
+                effects.copy = effects.copy.or(bits.map(|bits| fraction_of(later, bits)));
+                bits.is_some()
             }
             MessageFault::Corrupt(ppm) => {
-                let damage = both(stage, Label::fault(Topic::FaultCorrupt, at), ppm);
-                hits.damage = hits.damage.or(damage);
-                damage.is_some()
+                let seed = ctx.draw_fault_bits(label(Topic::FaultCorrupt), ppm);
+                effects.damage = effects.damage.or(seed);
+                seed.is_some()
             }
-            MessageFault::Delay(by) => {
-                hits.late = hits.late + by;
-                by > Span(0)
+            MessageFault::Delay(delay) => {
+                effects.late = effects.late + delay;
+                delay > Span(0)
             }
             MessageFault::HoldBack(until) => {
                 let fault = self.number;
-                hits.keepers.push(Keeper { fault, until });
+                effects.keepers.push(Keeper { fault, until });
                 true
             }
         };
         if fired {
-            stage.by_fault.credit(self.number);
+            ctx.fault_counts.credit(self.number);
         }
     }
 }

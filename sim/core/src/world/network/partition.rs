@@ -1,24 +1,24 @@
-//! From the shape of a partition to the links that it cuts. Nothing is drawn here: the plan has the
-//! replicas in an order, and the world knows who leads.
+//! Computes the links that a partition cuts. Nothing here is random: the plan fixes the order of
+//! the replicas, and the caller supplies the leader.
 
 use synod_adapter::ids::{Client, Node};
 use synod_scenario::fault::Cut;
 
 use crate::world::due::Port;
 
-/// Who is there to be parted.
+/// The replicas and clients that a partition divides.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Parties<'a> {
-    /// The replicas, in the order that the shape goes by.
+    /// All replicas, in the order in which the shape assigns them their positions.
     pub order: &'a [Node],
-    /// Clients of the workload that are parted from the others together with the leader.
+    /// The clients of the workload that end up on the leader's side.
     pub with_leader: &'a [Client],
-    /// How many clients the workload has.
+    /// The number of clients in the workload.
     pub clients: u16,
     pub leader: Option<Node>,
 }
 
-/// The links that a shape cuts.
+/// Returns the links that the shape `cut` cuts.
 pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
     let order = parties.order;
     let Some(first) = order.first().copied() else {
@@ -29,12 +29,21 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
     let minority = ((count - 1) / 2).max(1);
     match cut {
         Cut::Halves | Cut::IsolateOne => {
-            let few = if cut == Cut::Halves { minority } else { 1 };
-            between(&[ports(&order[..few]), ports(&order[few..])], replicas)
+            let size = if cut == Cut::Halves { minority } else { 1 };
+            between(
+                &[
+                    Port::of_replicas(&order[..size]),
+                    Port::of_replicas(&order[size..]),
+                ],
+                replicas,
+            )
         }
         Cut::OneWay => {
             let half = (count / 2).max(1);
-            let (half, rest) = (ports(&order[..half]), ports(&order[half..]));
+            let (half, rest) = (
+                Port::of_replicas(&order[..half]),
+                Port::of_replicas(&order[half..]),
+            );
             half.iter()
                 .flat_map(|from| rest.iter().map(move |to| (*from, *to)))
                 .collect()
@@ -42,13 +51,13 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
         Cut::IsolateLeader | Cut::LeaderInMinority => {
             let mut order = last(order, Some(parties.leader.unwrap_or(first)));
             order.rotate_right(1);
-            let few = if cut == Cut::LeaderInMinority {
+            let size = if cut == Cut::LeaderInMinority {
                 minority
             } else {
                 1
             };
-            let (with, without) = order.split_at(few);
-            let (mut with, mut without) = (ports(with), ports(without));
+            let (with, without) = order.split_at(size);
+            let (mut with, mut without) = (Port::of_replicas(with), Port::of_replicas(without));
             for client in (0..parties.clients).map(Client) {
                 let port = Port(u16::from(replicas) + client.0);
                 if parties.with_leader.contains(&client) {
@@ -75,48 +84,39 @@ pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
     }
 }
 
-/// All links between ports of different sides; clients do not talk to each other.
+/// Returns all links between different sides. There are no links between two clients.
 pub(crate) fn between(sides: &[Vec<Port>], replicas: u8) -> Vec<(Port, Port)> {
     let is_client = |port: Port| port.0 >= u16::from(replicas);
     let mut links = Vec::new();
-    for (index, one) in sides.iter().enumerate() {
-        for other in sides
-            .iter()
-            .enumerate()
-            .filter(|(other, _)| *other != index)
-            .map(|(_, other)| other)
-        {
-            let pairs = one
+    for (index, senders) in sides.iter().enumerate() {
+        for receivers in sides[..index].iter().chain(&sides[index + 1..]) {
+            let pairs = senders
                 .iter()
-                .flat_map(|from| other.iter().map(move |to| (*from, *to)));
+                .flat_map(|from| receivers.iter().map(move |to| (*from, *to)));
             links.extend(pairs.filter(|(from, to)| !(is_client(*from) && is_client(*to))));
         }
     }
     links
 }
 
-/// All links between these replicas but those whose places the test allows.
+/// Returns all links between replicas, except those whose positions in `order` satisfy `allowed`.
 fn unless(order: &[Node], allowed: impl Fn(usize, usize) -> bool) -> Vec<(Port, Port)> {
     let mut links = Vec::new();
     for (a, from) in order.iter().enumerate() {
         for (b, to) in order.iter().enumerate() {
             if a != b && !allowed(a, b) {
-                links.push((Port(u16::from(from.0)), Port(u16::from(to.0))));
+                links.push((Port::from(*from), Port::from(*to)));
             }
         }
     }
     links
 }
 
-fn ports(nodes: &[Node]) -> Vec<Port> {
-    nodes.iter().map(|node| Port(u16::from(node.0))).collect()
-}
-
-/// The order with this node at its end.
+/// Returns `order` with `node` moved to the end.
 fn last(order: &[Node], node: Option<Node>) -> Vec<Node> {
     let mut order = order.to_vec();
-    if let Some(at) = node.and_then(|node| order.iter().position(|one| *one == node)) {
-        let node = order.remove(at);
+    if let Some(index) = order.iter().position(|other| Some(*other) == node) {
+        let node = order.remove(index);
         order.push(node);
     }
     order
@@ -150,18 +150,18 @@ mod tests {
         links(cut, parties)
     }
 
-    /// How many of the 20 links between 5 replicas are left.
-    fn left(shape: Cut) -> usize {
-        let gone = cut(shape, &[3, 0, 4, 2, 1], Some(2));
-        assert!(gone.iter().all(|(from, to)| from != to));
-        20 - gone
+    /// Returns how many of the 20 links between 5 replicas stay up.
+    fn remaining_links(shape: Cut) -> usize {
+        let cut_links = cut(shape, &[3, 0, 4, 2, 1], Some(2));
+        assert!(cut_links.iter().all(|(from, to)| from != to));
+        20 - cut_links
             .iter()
             .filter(|(from, to)| from.0 < 5 && to.0 < 5)
             .count()
     }
 
     #[test]
-    fn clients_are_parted_from_replicas_and_not_from_each_other() {
+    fn partition_cuts_no_link_between_two_clients() {
         let sides = [vec![Port(0), Port(3)], vec![Port(1), Port(2), Port(4)]];
         let cut = between(&sides, 3);
         assert!(cut.contains(&(Port(3), Port(1))) && cut.contains(&(Port(0), Port(4))));
@@ -169,12 +169,15 @@ mod tests {
     }
 
     #[test]
-    fn shapes_leave_the_links_that_they_should() {
-        assert_eq!(ALL.map(left), [8, 14, 12, 12, 8, 10, 12, 8, 8, 6]);
+    fn each_shape_leaves_the_expected_number_of_links() {
+        assert_eq!(
+            ALL.map(remaining_links),
+            [8, 14, 12, 12, 8, 10, 12, 8, 8, 6]
+        );
     }
 
     #[test]
-    fn a_shape_cuts_something_from_its_least_size_on_and_nothing_below() {
+    fn shape_cuts_links_only_from_its_minimum_cluster_size() {
         for shape in ALL {
             for size in 1..=9 {
                 let order: Vec<u8> = (0..size).collect();
@@ -185,16 +188,16 @@ mod tests {
                 };
                 let cuts = between_replicas(cut(shape, &order, Some(0)));
                 if size >= shape.least() {
-                    assert!(cuts, "{shape:?} of {size}");
+                    assert!(cuts, "{shape:?} with {size} replicas");
                 } else if shape != Cut::Constrained {
-                    assert!(!cuts, "{shape:?} of {size}");
+                    assert!(!cuts, "{shape:?} with {size} replicas");
                 }
             }
         }
     }
 
     #[test]
-    fn the_leader_is_no_hub_and_is_cut_off_when_constrained() {
+    fn leader_is_never_the_hub_and_is_isolated_when_constrained() {
         for (shape, cuts) in [(Cut::Hub, 3), (Cut::Constrained, 4)] {
             let links = cut(shape, &[3, 0, 1, 2, 4], Some(3));
             let from_leader = links.iter().filter(|(from, _)| from.0 == 3).count();
@@ -203,7 +206,7 @@ mod tests {
     }
 
     #[test]
-    fn the_leader_or_else_the_first_is_isolated_with_its_clients() {
+    fn leader_or_else_the_first_replica_is_isolated_with_its_clients() {
         for (leader, alone) in [(Some(2), 2), (None, 1)] {
             let links = cut(Cut::IsolateLeader, &[1, 2, 0], leader);
             assert_eq!(links, cut(Cut::LeaderInMinority, &[1, 2, 0], leader));

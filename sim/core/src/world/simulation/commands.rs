@@ -3,65 +3,50 @@
 //! A replica that is recovering or paused receives a command once it is ready and running. A
 //! command is dropped if the replica is down, if its process dies first, or at the heal.
 
-use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::ids::Node;
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
-use synod_check::trace::observer::Observer;
 
+use super::DynSimulation;
 use crate::world::due::Due;
-use crate::world::machine::{Command, State, Waiting};
-use crate::world::world::World;
+use crate::world::machine::{Command, Waiting};
 
-impl<O: Observer> World<O> {
-    /// Sends `command` to `nodes` on behalf of `fault`.
-    pub(in crate::world) fn send_command(
-        &mut self,
-        nodes: &[Node],
-        command: Command,
-        fault: FaultNumber,
-    ) {
-        for node in nodes.iter().map(|node| usize::from(node.0)) {
-            if self.machines[node].runs() {
-                self.machines[node].commands.push_back((command, fault));
-                self.deliver_commands(node);
-            }
+impl DynSimulation<'_> {
+    pub(super) fn send_command(&mut self, node: Node, command: Command) {
+        if self.machines[node].runs() {
+            self.machines[node].commands.push_back(command);
+            self.deliver_commands(node);
         }
     }
 
     /// Delivers the waiting commands in an event of their own, after the current step.
-    pub(in crate::world) fn schedule_commands(&mut self, node: Node) {
-        if !self.machines[usize::from(node.0)].commands.is_empty() {
-            self.stage.after(Span(0), Due::Commands(node));
+    pub(super) fn schedule_commands(&mut self, node: Node) {
+        if !self.machines[node].commands.is_empty() {
+            self.ctx.schedule_after(Span(0), Due::Commands(node));
         }
     }
 
     /// Delivers the waiting commands in order, for as long as the replica can take them.
-    pub(in crate::world) fn deliver_commands(&mut self, node: usize) {
-        while self.machines[node].state == State::Up
-            && self.machines[node].ready
-            && let Some((command, fault)) = self.machines[node].commands.pop_front()
+    pub(super) fn deliver_commands(&mut self, node: Node) {
+        while self.machines[node].is_serving()
+            && let Some(command) = self.machines[node].commands.pop_front()
         {
-            let input = Waiting::Command(command, fault);
             if self.machines[node].queues() {
-                self.wait_in_line(node, input);
+                self.enqueue(node, Waiting::Command(command));
             } else {
-                self.take(node, input);
+                self.step_command(node, command);
             }
         }
     }
 
-    /// Steps the process with `command`. Delivery counts as the effect of `fault`, because a script
-    /// may ask a replica to lead only to make sure that it does.
-    pub(in crate::world) fn execute_command(
-        &mut self,
-        node: usize,
-        command: Command,
-        fault: FaultNumber,
-    ) {
-        self.stage.by_fault.credit(fault);
-        match command {
-            Command::Campaign => self.feed(node, Input::Campaign),
-            Command::Snapshot => self.feed(node, Input::Snapshot),
-        }
+    /// Steps the process with `command`. The delivery itself counts as the effect of the fault,
+    /// because a script may ask a replica to campaign only to make sure that it leads.
+    pub(super) fn step_command(&mut self, node: Node, command: Command) {
+        let (input, fault) = match command {
+            Command::Campaign(fault) => (Input::Campaign, fault),
+            Command::Snapshot(fault) => (Input::Snapshot, fault),
+        };
+        self.ctx.fault_counts.credit(fault);
+        self.step(node, input);
     }
 }

@@ -1,267 +1,250 @@
-//! How sessions between replicas begin and end, and how that is noticed.
+//! Opening and closing sessions between replicas, for engines that assume connections like TCP.
 //!
-//! One begins when both ends take part and can talk to each other, a journey there and back later.
-//! It ends as [`Links::Sessions`](synod_adapter::contract::Links) says. Of an end each side hears
-//! by itself, after one journey or, every second time, after as long as the longest election
-//! timeout at most; the first that hears of it asks for the next. What a side sends counts for the
-//! session that it knows of, and goes nowhere once that has ended. What a process had sent before it
-//! died comes until the other side hears of the end, as the kernel of a killed process sends what is
-//! left in its buffers.
+//! A session opens one round trip after both replicas are ready and can reach each other. It closes
+//! as described for [`Links::Sessions`](synod_adapter::contract::Links::Sessions). Each side
+//! detects the close independently: half of the time after one network latency (a reset), and
+//! otherwise after a random time up to the maximum election timeout. The first side to detect it
+//! reconnects.
+//!
+//! A message belongs to the session that its sender believes to be open, and is discarded if that
+//! session has closed. Messages that a process sent before it crashed keep arriving until the peer
+//! detects the close, just as a kernel sends the buffered data of a killed process.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
 use synod_check::trace::event::Event;
-use synod_check::trace::observer::Observer;
 use synod_scenario::choices::{Label, Matter, Topic};
 
+use super::DynSimulation;
 use crate::world::digest::Mark;
-use crate::world::due::{Due, SessionDue};
-use crate::world::machine::{State, Waiting};
+use crate::world::due::{Due, SessionTimer};
+use crate::world::machine::{SessionChange, SessionNotice, State, Waiting};
+use crate::world::network::connections::{Pair, SessionView};
 use crate::world::tally::Effect;
-use crate::world::world::World;
 
-impl<O: Observer> World<O> {
-    /// Whether what a replica sends now goes anywhere. Beyond the contract all does.
-    pub(in crate::world) fn can_send(&self, node: usize, peer: usize) -> bool {
-        self.sessions.as_ref().is_none_or(|sessions| {
-            self.plan.network.beyond_contract || sessions.carries(node, peer)
-        })
-    }
-
-    /// A replica takes part from now on.
-    pub(in crate::world) fn may_connect(&mut self, node: usize) {
-        if self.sessions.is_some() {
-            for peer in (0..self.machines.len()).filter(|peer| *peer != node) {
-                self.try_to_connect(node, peer);
-            }
+impl DynSimulation<'_> {
+    /// Starts a handshake with each peer of `node`, which has just become ready.
+    pub(super) fn connect_to_peers(&mut self, node: Node) {
+        for peer in self.config.replicas().filter(|peer| *peer != node) {
+            self.start_handshake(node, peer);
         }
     }
 
-    /// A session may begin soon.
-    fn try_to_connect(&mut self, one: usize, other: usize) {
-        let (one, other) = (one.min(other), one.max(other));
-        let Some(sessions) = &mut self.sessions else {
-            return;
-        };
-        let pair = *sessions.pair(one, other);
-        if pair.open || !self.can_connect(one, other) {
-            return;
+    /// Closes the sessions of a process that has ended, and discards the messages to it.
+    pub(super) fn close_sessions_of(&mut self, node: Node) {
+        for peer in self.config.replicas().filter(|peer| *peer != node) {
+            let Some(sessions) = &mut self.network.sessions else {
+                return;
+            };
+            *sessions.view_mut(node, peer) = SessionView::default();
+            self.network.forget(peer, node);
+            self.close_session(node, peer);
         }
-        self.about(one, other, pair.number + 1);
-        let label = label(Topic::Connect, one, other);
-        let journey = self.network.latency(&mut self.stage, label);
-        self.stage.after(
-            Span(journey.0.saturating_mul(2)),
-            Due::Session(SessionDue::Begins(number(one), number(other))),
-        );
     }
 
-    fn can_connect(&self, one: usize, other: usize) -> bool {
-        let there = |node: usize| self.machines[node].runs() && self.machines[node].ready;
-        there(one) && there(other) && self.network.is_open(one, other)
-    }
-
-    fn about(&mut self, one: usize, other: usize, session: u64) {
-        let matter = Matter::Session(one as u16, other as u16, session);
-        self.stage.choices.about(matter);
-    }
-
-    /// Something is due of a session.
-    pub(in crate::world) fn session_is_due(&mut self, due: SessionDue) {
-        match due {
-            SessionDue::Begins(one, other) => self.connect(one.into(), other.into()),
-            SessionDue::IsNoticed(node, peer, session) => {
-                self.notices(node.into(), peer.into(), session);
-            }
-            SessionDue::TimesOut(one, other, session) => {
-                let (one, other) = (usize::from(one), usize::from(other));
-                let here = self
-                    .sessions
-                    .as_mut()
-                    .map(|sessions| *sessions.pair(one, other));
-                if here.is_some_and(|pair| pair.number == session)
-                    && !self.network.is_open(one, other)
-                {
-                    self.end_session(one, other);
+    /// Reacts to a partition that has started or ended: reconnects the pairs that can, and sets a
+    /// timeout for each open session whose link is cut.
+    pub(super) fn update_sessions_after_partition(&mut self) {
+        for a in self.config.replicas() {
+            for b in self.config.replicas().filter(|b| a < *b) {
+                let Some(latest) = self.latest_session(a, b) else {
+                    return;
+                };
+                if !latest.open {
+                    self.start_handshake(a, b);
+                } else if !self.network.is_open(a, b) {
+                    let (pair, session) = ((a, b), latest.number);
+                    let timeout = self.draw_session_timeout(Topic::Outlast, a, b, session);
+                    let timer = SessionTimer::PartitionTimeout { pair, session };
+                    self.ctx.schedule_after(timeout, Due::Session(timer));
                 }
             }
         }
     }
 
-    fn connect(&mut self, one: usize, other: usize) {
-        let can = self.can_connect(one, other);
-        let Some(sessions) = self.sessions.as_mut().filter(|_| can) else {
+    pub(super) fn on_session_timer(&mut self, timer: SessionTimer) {
+        match timer {
+            SessionTimer::Connect(a, b) => self.open_session(a, b),
+            SessionTimer::DetectClose {
+                node,
+                peer,
+                session,
+            } => self.detect_close(node, peer, session),
+            SessionTimer::PartitionTimeout {
+                pair: (a, b),
+                session,
+            } => {
+                let latest = self.latest_session(a, b);
+                if latest.is_some_and(|it| it.number == session) && !self.network.is_open(a, b) {
+                    self.close_session(a, b);
+                }
+            }
+        }
+    }
+
+    /// Returns the latest session between two replicas, or `None` if the engine uses no sessions.
+    fn latest_session(&self, a: Node, b: Node) -> Option<Pair> {
+        Some(self.network.sessions.as_ref()?.pair(a, b))
+    }
+
+    fn can_connect(&self, a: Node, b: Node) -> bool {
+        let is_ready = |node| self.machines[node].runs() && self.machines[node].ready;
+        is_ready(a) && is_ready(b) && self.network.is_open(a, b)
+    }
+
+    /// Schedules the opening of a session, if the two replicas have none and can connect.
+    fn start_handshake(&mut self, a: Node, b: Node) {
+        let (a, b) = (a.min(b), a.max(b));
+        let Some(latest) = self.latest_session(a, b) else {
             return;
         };
-        let pair = sessions.pair(one, other);
-        if pair.open {
+        if latest.open || !self.can_connect(a, b) {
             return;
         }
-        pair.open = true;
-        pair.number += 1;
-        let session = pair.number;
-        let ends = [(one, other), (other, one)];
-        let before = ends.map(|(node, peer)| {
-            let end = sessions.end(node, peer);
-            sessions.told[end].replace(session)
+        self.ctx.choices.about(stream_key(a, b, latest.number + 1));
+        let label = label(Topic::Connect, a, b);
+        let one_way = self.network.latency(&mut self.ctx, label);
+        let round_trip = Span(one_way.0.saturating_mul(2));
+        self.ctx
+            .schedule_after(round_trip, Due::Session(SessionTimer::Connect(a, b)));
+    }
+
+    /// Opens a session at the end of a handshake, if that is still possible and necessary.
+    fn open_session(&mut self, a: Node, b: Node) {
+        let can_connect = self.can_connect(a, b);
+        let Some(sessions) = self.network.sessions.as_mut().filter(|_| can_connect) else {
+            return;
+        };
+        let Some(session) = sessions.open(a, b) else {
+            return;
+        };
+        let sides = [(a, b), (b, a)];
+        let previous = sides.map(|(node, peer)| {
+            let view = sessions.view_mut(node, peer);
+            view.notified.replace(session)
         });
-        self.network.forget_between(one, other);
-        self.stage
-            .mark(Mark::Connected, (one as u64) << 8 | other as u64, session);
-        for ((node, peer), before) in ends.into_iter().zip(before) {
+        self.network.forget_between(a, b);
+        self.ctx
+            .mix_digest(Mark::Connected, digest_parties(a, b), session);
+        for ((node, peer), previous) in sides.into_iter().zip(previous) {
             let boot = self.machines[node].boot;
-            if let Some(before) = before {
-                self.tell_of_session(node, peer, before, false);
+            // This side has not yet detected the close of the previous session.
+            if let Some(previous) = previous {
+                self.notify_of_session(node, peer, previous, SessionChange::Closed);
             }
             if self.machines[node].boot == boot {
-                self.tell_of_session(node, peer, session, true);
+                self.notify_of_session(node, peer, session, SessionChange::Opened);
             }
         }
     }
 
-    /// All sessions of a process end with it: it knows of none, and nothing reaches it.
-    pub(in crate::world) fn end_sessions_of(&mut self, node: usize) {
-        if self.sessions.is_none() {
-            return;
-        }
-        for peer in (0..self.machines.len()).filter(|peer| *peer != node) {
-            if let Some(sessions) = &mut self.sessions {
-                let end = sessions.end(node, peer);
-                (sessions.known[end], sessions.told[end]) = (None, None);
-            }
-            self.network.forget(peer, node);
-            self.end_session(node, peer);
-        }
-    }
-
-    /// The session of two replicas ends, if there is one.
-    pub(in crate::world) fn end_session(&mut self, one: usize, other: usize) {
-        let (one, other) = (one.min(other), one.max(other));
-        let Some(sessions) = &mut self.sessions else {
+    /// Closes the session between two replicas, if one is open, and schedules its detection.
+    pub(super) fn close_session(&mut self, a: Node, b: Node) {
+        let (a, b) = (a.min(b), a.max(b));
+        let Some(sessions) = &mut self.network.sessions else {
             return;
         };
-        let pair = sessions.pair(one, other);
-        if !std::mem::take(&mut pair.open) {
+        let Some(session) = sessions.close(a, b) else {
             return;
+        };
+        // A side that has crashed no longer knows the session.
+        let [a_is_alive, b_is_alive] = [(a, b), (b, a)]
+            .map(|(node, peer)| sessions.view_mut(node, peer).notified == Some(session));
+        self.ctx
+            .mix_digest(Mark::Disconnected, digest_parties(a, b), session);
+        if a_is_alive && b_is_alive {
+            self.network.forget_between(a, b);
+            self.ctx.count_effect(Effect::Disconnect, a);
         }
-        let session = pair.number;
-        let told = [(one, other), (other, one)]
-            .map(|(node, peer)| ((node, peer), sessions.told[sessions.end(node, peer)]));
-        self.stage.mark(
-            Mark::Disconnected,
-            (one as u64) << 8 | other as u64,
+        if a_is_alive {
+            self.schedule_close_detection(a, b, session);
+        }
+        if b_is_alive {
+            self.schedule_close_detection(b, a, session);
+        }
+    }
+
+    fn schedule_close_detection(&mut self, node: Node, peer: Node, session: u64) {
+        let mut delay = self.draw_session_timeout(Topic::Notice, node, peer, session);
+        // The upper half of the range stands for a reset, which takes one network latency.
+        if delay > self.config.max_election_timeout() {
+            let label = label(Topic::Reset, node, peer);
+            delay = self.network.latency(&mut self.ctx, label);
+        }
+        let timer = SessionTimer::DetectClose {
+            node,
+            peer,
             session,
-        );
-        // Otherwise one of them is dead.
-        if told.iter().all(|(_, told)| *told == Some(session)) {
-            self.network.forget_between(one, other);
-            self.stage
-                .took_effect(Effect::Disconnect, Node(number(one)));
-        }
-        for ((node, peer), _) in told.into_iter().filter(|(_, told)| *told == Some(session)) {
-            self.about(node, peer, session);
-            let silence = self.within_elections(label(Topic::Notice, node, peer), 2);
-            let (_, longest) = self.plan.cluster.knobs.election_timeout;
-            let after = if silence > longest {
-                let label = label(Topic::Reset, node, peer);
-                self.network.latency(&mut self.stage, label)
-            } else {
-                silence
-            };
-            let due = SessionDue::IsNoticed(number(node), number(peer), session);
-            self.stage.after(after, Due::Session(due));
-        }
+        };
+        self.ctx.schedule_after(delay, Due::Session(timer));
     }
 
-    fn within_elections(&mut self, label: Label, times: u64) -> Span {
-        let (_, longest) = self.plan.cluster.knobs.election_timeout;
-        let longest = longest.0.saturating_mul(times);
-        Span(self.stage.choices.between(label, 0, longest))
+    /// Draws a time of up to twice the maximum election timeout.
+    fn draw_session_timeout(&mut self, topic: Topic, a: Node, b: Node, session: u64) -> Span {
+        let longest = self.config.max_election_timeout().0.saturating_mul(2);
+        self.ctx.choices.about(stream_key(a, b, session));
+        Span(self.ctx.choices.between(label(topic, a, b), 0, longest))
     }
 
-    /// An end hears that its session is over, if it knows of no later one.
-    fn notices(&mut self, node: usize, peer: usize, session: u64) {
-        let Some(sessions) = &mut self.sessions else {
+    /// Tells `node` that `session` has closed, unless it has restarted or has a newer session.
+    fn detect_close(&mut self, node: Node, peer: Node, session: u64) {
+        let Some(sessions) = &mut self.network.sessions else {
             return;
         };
-        let end = sessions.end(node, peer);
-        if sessions.told[end] != Some(session) {
+        let notified = &mut sessions.view_mut(node, peer).notified;
+        if notified.take_if(|known| *known == session).is_none() {
             return;
         }
-        sessions.told[end] = None;
         self.network.forget(peer, node);
-        self.try_to_connect(node, peer);
-        self.tell_of_session(node, peer, session, false);
+        self.start_handshake(node, peer);
+        self.notify_of_session(node, peer, session, SessionChange::Closed);
     }
 
-    /// Links were cut or mended.
-    pub(in crate::world) fn weigh_sessions(&mut self) {
-        let Some(sessions) = &self.sessions else {
-            return;
+    /// Delivers or queues a session notification, depending on the state of the process.
+    fn notify_of_session(&mut self, node: Node, peer: Node, session: u64, change: SessionChange) {
+        let notice = SessionNotice {
+            peer,
+            session,
+            change,
         };
-        let replicas = sessions.replicas;
-        for (one, other) in
-            (0..replicas).flat_map(|one| (one + 1..replicas).map(move |other| (one, other)))
-        {
-            let Some(sessions) = &mut self.sessions else {
-                return;
-            };
-            let pair = *sessions.pair(one, other);
-            if !pair.open {
-                self.try_to_connect(one, other);
-            } else if !self.network.is_open(one, other) {
-                self.about(one, other, pair.number);
-                let after = self.within_elections(label(Topic::Outlast, one, other), 2);
-                let due = SessionDue::TimesOut(number(one), number(other), pair.number);
-                self.stage.after(after, Due::Session(due));
-            }
-        }
-    }
-
-    fn tell_of_session(&mut self, node: usize, peer: usize, session: u64, begins: bool) {
-        let peer = Node(number(peer));
         let machine = &mut self.machines[node];
-        let waiting = Waiting::Session(peer, session, begins);
         match machine.state {
-            State::Up if !machine.queues() => self.hears_of_session(node, peer, session, begins),
-            State::Up => self.wait_in_line(node, waiting),
-            State::Paused => machine.keep(waiting, self.stage.now),
+            State::Up if !machine.queues() => self.step_session_notice(node, notice),
+            State::Up => self.enqueue(node, Waiting::Session(notice)),
+            State::Paused => machine.keep(Waiting::Session(notice), self.ctx.now),
             State::Down | State::Halted { .. } => {}
         }
     }
 
-    /// A process hears that a session has begun or ended.
-    pub(in crate::world) fn hears_of_session(
-        &mut self,
-        node: usize,
-        peer: Node,
-        session: u64,
-        begins: bool,
-    ) {
-        if let Some(sessions) = &mut self.sessions {
-            let end = sessions.end(node, peer.0.into());
-            sessions.known[end] = begins.then_some(session);
+    pub(super) fn step_session_notice(&mut self, node: Node, notice: SessionNotice) {
+        let SessionNotice { peer, session, .. } = notice;
+        let begins = notice.change == SessionChange::Opened;
+        if let Some(sessions) = &mut self.network.sessions {
+            sessions.view_mut(node, peer).handled = begins.then_some(session);
         }
-        self.stage.emit(&Event::Session {
-            node: Node(number(node)),
+        self.ctx.emit(&Event::Session {
+            node,
             peer,
             session,
             begins,
         });
-        let input = if begins {
-            Input::Connected { peer, session }
-        } else {
-            Input::Disconnected { peer, session }
+        let input = match notice.change {
+            SessionChange::Opened => Input::Connected { peer, session },
+            SessionChange::Closed => Input::Disconnected { peer, session },
         };
-        self.feed(node, input);
+        self.step(node, input);
     }
 }
 
-fn label(topic: Topic, one: usize, other: usize) -> Label {
-    Label::link(topic, one as u16, other as u16)
+fn label(topic: Topic, a: Node, b: Node) -> Label {
+    Label::link(topic, a.0.into(), b.0.into())
 }
 
-fn number(node: usize) -> u8 {
-    u8::try_from(node).expect("at most 9 replicas")
+fn stream_key(a: Node, b: Node, session: u64) -> Matter {
+    Matter::Session(a.0.into(), b.0.into(), session)
+}
+
+fn digest_parties(a: Node, b: Node) -> u64 {
+    u64::from(a.0) << 8 | u64::from(b.0)
 }

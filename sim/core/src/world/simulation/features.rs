@@ -1,79 +1,63 @@
-//! Features of the moment, for a search: what is coarse and local about one replica, and about two of
-//! them. What is rare among them is where a search goes on from.
+//! Coverage features for the branching search: coarse states of single replicas and of pairs.
 //!
-//! They are taken from what can be seen from outside, by the subject's reader, and from no fact, so
-//! that a search does not depend on how closely it is watched.
+//! The search branches from states that have rare features. Features are derived from messages and
+//! never from instrumentation events, so the search is the same with and without those events.
 
-use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
-use synod_check::trace::observer::Observer;
 
+use super::DynSimulation;
 use crate::world::due::{Due, Flight};
 use crate::world::machine::State;
-use crate::world::trackers::accepts::Votes;
 use crate::world::trackers::leaders::Standing;
-use crate::world::world::World;
 
-/// Whoever lags by more slots than this lags a lot.
+/// The largest lag, in slots, that counts as small.
 const LAGS: u64 = 3;
 
-/// What is seen of a replica at a moment.
+/// The abstract state of one replica.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Local {
-    /// Down, up, paused, or halted.
+    /// 0 for down, 1 for up, 2 for paused and 3 for halted.
     state: u8,
     standing: Standing,
-    /// How far its newest vote is behind the newest of all: not, a little, a lot.
+    /// The distance of its newest accept from the newest of any replica: 0 for none, 1 for small
+    /// and 2 for large.
     lag: u8,
-    /// Kinds of messages that come to it later than usual; a bit each.
+    /// A bit for each kind of message that is on its way to the replica with an unusual delay.
     late: u64,
 }
 
-impl<O: Observer> World<O> {
-    /// From here on votes are counted, so that features know who lags.
-    pub fn heeds_votes(&mut self) {
-        if self.votes.is_none() {
-            self.votes = Some(Votes::new(
-                self.plan.cluster.replicas,
-                self.subject.reader(),
-            ));
-        }
-    }
-
-    /// Numbers that stand for the features of this moment, in order, each once. A message is late
-    /// that arrives in more than so long.
-    pub fn features(&self, usual: Span, features: &mut Vec<u64>) {
+impl DynSimulation<'_> {
+    /// Replaces `features` by the sorted, distinct hashes of the current features. A message counts
+    /// as late if it is held back or will arrive more than `usual_delay` from now.
+    pub fn features(&self, usual_delay: Span, features: &mut Vec<u64>) {
         features.clear();
-        let locals = self.locals(usual);
-        for (at, one) in locals.iter().enumerate() {
-            features.push(number(&[one]));
-            for other in &locals[at + 1..] {
-                features.push(number(&[one.min(other), one.max(other)]));
+        let states = self.abstract_states(usual_delay);
+        for (index, first) in states.iter().enumerate() {
+            features.push(hash_states(&[first]));
+            for second in &states[index + 1..] {
+                features.push(hash_states(&[first.min(second), first.max(second)]));
             }
         }
         features.sort_unstable();
         features.dedup();
     }
 
-    fn locals(&self, usual: Span) -> Vec<Local> {
-        let nodes = (0..self.plan.cluster.replicas).map(Node);
-        let voted: Vec<u64> = match &self.votes {
-            Some(votes) => nodes.clone().map(|node| votes.newest_of(node)).collect(),
-            None => vec![0; self.machines.len()],
-        };
-        let newest = voted.iter().copied().max().unwrap_or_default();
-        let mut locals: Vec<Local> = nodes
-            .zip(&self.machines)
-            .zip(&voted)
-            .map(|((node, machine), voted)| Local {
+    fn abstract_states(&self, usual_delay: Span) -> Vec<Local> {
+        let accepts = self.trackers.accepts.as_ref();
+        let newest_accept = |node| accepts.map_or(0, |accepts| accepts.newest_of(node));
+        let newest_slots: Vec<u64> = self.config.replicas().map(newest_accept).collect();
+        let newest_of_all = newest_slots.iter().copied().max().unwrap_or(0);
+        let replicas = self.machines.iter().zip(newest_slots);
+        let mut states: Vec<Local> = replicas
+            .map(|((node, machine), newest)| Local {
                 state: match machine.state {
                     State::Down => 0,
                     State::Up => 1,
                     State::Paused => 2,
                     State::Halted { .. } => 3,
                 },
-                standing: self.roles.standing(node),
-                lag: match newest - voted {
+                standing: self.trackers.leaders.standing(node),
+                lag: match newest_of_all - newest {
                     0 => 0,
                     1..=LAGS => 1,
                     _ => 2,
@@ -81,38 +65,39 @@ impl<O: Observer> World<O> {
                 late: 0,
             })
             .collect();
-        let late = self.stage.now + usual;
-        for (at, due) in self.stage.agenda.entries() {
-            if let Due::Deliver(flight) = due
-                && at > late
+        let late_after = self.ctx.now + usual_delay;
+        for (arrival, event) in self.ctx.queue.entries() {
+            if let Due::Deliver(packet) = event
+                && arrival > late_after
             {
-                self.is_late(flight, &mut locals);
+                self.mark_late(packet, &mut states);
             }
         }
-        for flight in self.network.kept_back() {
-            self.is_late(flight, &mut locals);
+        for packet in self.network.kept_back() {
+            self.mark_late(packet, &mut states);
         }
-        locals
+        states
     }
 
-    fn is_late(&self, flight: &Flight, locals: &mut [Local]) {
-        let kind = || self.subject.reader()?.kind(&flight.bytes);
-        if let Some(to) = locals.get_mut(usize::from(flight.to.0))
-            && flight.from.0 < self.stage.replicas
+    /// Sets the bit for the kind of `packet` in its receiver's state, if both ends are replicas.
+    fn mark_late(&self, packet: &Flight, states: &mut [Local]) {
+        let kind = || self.config.subject.reader()?.kind(&packet.bytes);
+        if let Some(receiver) = states.get_mut(usize::from(packet.to.0))
+            && packet.from.0 < self.ctx.replicas
         {
-            to.late |= 1 << (kind().unwrap_or_default() % 64);
+            receiver.late |= 1 << (kind().unwrap_or_default() % 64);
         }
     }
 }
 
-/// A number that stands for these.
-fn number(locals: &[&Local]) -> u64 {
+/// Hashes the states of one or two replicas.
+fn hash_states(states: &[&Local]) -> u64 {
     let mut bytes = [0; 22];
-    for (bytes, local) in bytes.chunks_mut(11).zip(locals) {
-        bytes[0] = local.state;
-        bytes[1] = local.standing as u8 + 1;
-        bytes[2] = local.lag;
-        bytes[3..].copy_from_slice(&local.late.to_le_bytes());
+    for (bytes, replica) in bytes.chunks_mut(11).zip(states) {
+        bytes[0] = replica.state;
+        bytes[1] = replica.standing as u8 + 1;
+        bytes[2] = replica.lag;
+        bytes[3..].copy_from_slice(&replica.late.to_le_bytes());
     }
     xxhash_rust::xxh3::xxh3_64(&bytes)
 }
@@ -121,13 +106,15 @@ fn number(locals: &[&Local]) -> u64 {
 mod tests {
     use super::*;
     use crate::world::testing;
+    use synod_adapter::ids::Node;
+    use synod_adapter::time::Instant;
     use synod_scenario::fault::{Aim, Fault, MessageFault, Until, Who};
 
-    /// The features after a second in which this fault held.
+    /// Returns the features after one second under `fault`.
     fn features(fault: Fault) -> Vec<u64> {
         let mut world = testing::world(testing::with(&[(0, 2_000, fault)]), ());
         world.heeds_votes();
-        world.run_until(synod_adapter::time::Instant(1_000_000_000));
+        world.run_until(Instant(1_000_000_000));
         let mut features = Vec::new();
         world.features(Span::from_millis(10), &mut features);
         features
@@ -137,7 +124,7 @@ mod tests {
         Fault::Pause(Who::Nodes(nodes.iter().copied().map(Node).collect()))
     }
 
-    fn late(fault: MessageFault) -> Fault {
+    fn from_r1_to_r2(fault: MessageFault) -> Fault {
         let aim = Aim {
             from: Who::Nodes(vec![Node(0)]),
             to: Who::Nodes(vec![Node(1)]),
@@ -148,20 +135,21 @@ mod tests {
     }
 
     #[test]
-    fn names_do_not_matter_and_states_do() {
-        let one = features(pause(&[1]));
-        assert_eq!(one, features(pause(&[2])));
-        assert_ne!(one, features(pause(&[1, 2])));
+    fn features_depend_on_replica_states_but_not_on_replica_names() {
+        let one_paused = features(pause(&[1]));
+        assert_eq!(one_paused, features(pause(&[2])));
+        assert_ne!(one_paused, features(pause(&[1, 2])));
     }
 
     #[test]
-    fn what_is_late_matters() {
-        let quiet = features(late(MessageFault::Lose(0)));
+    fn late_messages_change_the_features() {
+        let unaffected = features(from_r1_to_r2(MessageFault::Lose(0)));
         for fault in [
             MessageFault::Delay(Span::from_millis(500)),
             MessageFault::HoldBack(Until::End),
         ] {
-            assert_ne!(features(late(fault.clone())), quiet, "{fault:?}");
+            let delayed = features(from_r1_to_r2(fault.clone()));
+            assert_ne!(delayed, unaffected, "{fault:?}");
         }
     }
 }

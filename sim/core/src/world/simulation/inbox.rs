@@ -1,83 +1,115 @@
-//! A process whose steps take time. What comes while it is busy waits in line; a step begins with a
-//! look at the clocks, and is taken, all at once, at its end: until then nothing of it can be seen
-//! from outside. A process that dies meanwhile has not taken it.
+//! Passing inputs to a process, which may be paused or slow.
+//!
+//! Under a `slow-cpu` fault each step takes time, and inputs queue in the inbox. A slow step reads
+//! the clocks when it begins and takes effect atomically when it ends. If the process crashes in
+//! between, the step never happens.
 
-use synod_adapter::ids::Node;
+use synod_adapter::ids::{Endpoint, Node};
 use synod_adapter::process::Input;
 use synod_adapter::time::Span;
-use synod_check::trace::observer::Observer;
 
-use crate::world::due::Due;
-use crate::world::machine::{Busy, State, Waiting};
+use super::DynSimulation;
+use crate::world::digest::Mark;
+use crate::world::due::{Due, Flight};
+use crate::world::machine::{Busy, INBOX_MAX, State, Waiting};
 use crate::world::tally::Effect;
-use crate::world::world::World;
 
-impl<O: Observer> World<O> {
-    /// An input comes to a process that is busy, or that takes time for it.
-    pub(in crate::world) fn wait_in_line(&mut self, node: usize, input: Waiting) {
-        self.machines[node].inbox.push_back(input);
-        self.next_in_line(node);
+impl DynSimulation<'_> {
+    /// Delivers, queues or drops a message for `node`, depending on the state of its process.
+    #[inline]
+    pub(super) fn offer_message(&mut self, node: Node, packet: Flight) {
+        let machine = &mut self.machines[node];
+        let has_room = machine.inbox.len() < INBOX_MAX;
+        match machine.state {
+            State::Up if !machine.queues() => self.step_message(node, &packet),
+            State::Up if has_room => self.enqueue(node, Waiting::Message(packet)),
+            State::Paused if has_room => {
+                machine.keep(Waiting::Message(packet), self.ctx.now);
+                self.ctx.count_effect(Effect::Pause, node);
+            }
+            State::Up | State::Paused | State::Down | State::Halted { .. } => {
+                self.drop_message(node, &packet);
+            }
+        }
     }
 
-    /// Begins the next step, if there is an input for it and none is being taken.
-    pub(in crate::world) fn next_in_line(&mut self, node: usize) {
+    fn drop_message(&mut self, node: Node, packet: &Flight) {
+        self.ctx
+            .mix_digest(Mark::Dropped, packet.digest_parties(), packet.number.into());
+        if let Some(sender) = self.ctx.replica_at(packet.from) {
+            // A session must not have gaps. Closing it is not enough: if the sender has crashed,
+            // the session is already closed and its remaining messages would still arrive.
+            self.network.forget(sender, node);
+            self.close_session(sender, node);
+        }
+    }
+
+    fn step_message(&mut self, node: Node, packet: &Flight) {
+        self.record_delivery(packet);
+        let bytes = &packet.bytes;
+        let input = match self.ctx.endpoint(packet.from) {
+            Endpoint::Node(from) => Input::Message { from, bytes },
+            Endpoint::Client(from) => Input::Request { from, bytes },
+        };
+        self.step(node, input);
+    }
+
+    /// Queues an input for a process that is slow or still works off its inbox.
+    pub(super) fn enqueue(&mut self, node: Node, input: Waiting) {
+        self.machines[node].inbox.push_back(input);
+        self.begin_slow_step(node);
+    }
+
+    /// Begins the step for the first input in the inbox, unless a step is in progress.
+    pub(super) fn begin_slow_step(&mut self, node: Node) {
         let machine = &mut self.machines[node];
         if machine.state != State::Up || machine.busy.is_some() || machine.inbox.is_empty() {
             return;
         }
-        let takes = machine.step_time;
         machine.busy = Some(Busy {
-            since: machine.clock.now(self.stage.now),
-            takes,
+            since: machine.clock.now(self.ctx.now),
+            takes: machine.step_time,
         });
         let boot = machine.boot;
-        self.stage.after(
-            takes,
-            Due::Step {
-                node: u8::try_from(node).expect("at most 9 replicas"),
-                boot,
-            },
-        );
+        self.ctx
+            .schedule_after(machine.step_time, Due::Step { node, boot });
     }
 
-    /// The time of a step is over.
-    pub(in crate::world) fn step_ends(&mut self, node: usize, boot: u32) {
+    /// Executes the step whose time has elapsed, and begins the next one.
+    pub(super) fn on_slow_step_end(&mut self, node: Node, boot: u32) {
         let machine = &mut self.machines[node];
         if machine.boot != boot {
             return;
         }
-        let Some(busy) = machine.busy.take() else {
+        let Some(step) = machine.busy.take() else {
             return;
         };
-        // A process that was paused meanwhile takes the input when it goes on.
+        // A process that was paused during the step takes the input after it resumes.
         if machine.state != State::Up {
             return;
         }
         if let Some(input) = machine.inbox.pop_front() {
-            if busy.takes > Span(0) {
-                machine.sampled = Some(busy.since);
-                let who = Node(u8::try_from(node).expect("at most 9 replicas"));
-                self.stage.took_effect(Effect::SlowCpu, who);
+            if step.takes > Span(0) {
+                machine.samples.step_start = Some(step.since);
+                self.ctx.count_effect(Effect::SlowCpu, node);
             }
-            self.take(node, input);
-            let machine = &mut self.machines[node];
-            (machine.sampled, machine.stale) = (None, None);
+            self.step_queued(node, input);
+            let samples = &mut self.machines[node].samples;
+            (samples.step_start, samples.stale) = (None, None);
         }
-        self.next_in_line(node);
+        self.begin_slow_step(node);
     }
 
-    /// Takes an input that has waited.
-    pub(in crate::world) fn take(&mut self, node: usize, input: Waiting) {
+    /// Steps the process of `node` with an input from its inbox.
+    pub(super) fn step_queued(&mut self, node: Node, input: Waiting) {
         match input {
-            Waiting::Message(flight) => self.take_message(node, &flight),
-            Waiting::Session(peer, number, begins) => {
-                self.hears_of_session(node, peer, number, begins);
-            }
-            Waiting::Disk(op, result) => self.feed(node, Input::Disk { op, result }),
-            Waiting::Command(command, fault) => self.execute_command(node, command, fault),
+            Waiting::Message(packet) => self.step_message(node, &packet),
+            Waiting::Session(notice) => self.step_session_notice(node, notice),
+            Waiting::Disk(op, result) => self.step(node, Input::Disk { op, result }),
+            Waiting::Command(command) => self.step_command(node, command),
             Waiting::Deadline => {
-                self.deadline_has_passed(node);
-                self.rearm(node);
+                self.step_deadline_if_due(node);
+                self.set_timer(node);
             }
         }
     }

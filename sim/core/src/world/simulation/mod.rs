@@ -1,14 +1,295 @@
-//! The event handlers.
+//! The simulation: its parts, its event loop, and the handlers that involve several parts.
+//!
+//! [`Simulation`] stores its observer in its last field, so `&mut Simulation<O>` coerces to
+//! [`&mut DynSimulation`](DynSimulation). All logic is implemented on `DynSimulation`. It is
+//! therefore compiled once, not once for each observer type, at the cost of an indirect call for
+//! each trace event.
 
 mod commands;
 mod connections;
+mod corruption;
 mod crash_points;
+mod crashes;
+mod disk_io;
 mod faults;
 mod features;
 mod fencing_audit;
+mod heal;
 mod inbox;
 mod lifecycle;
+mod outputs;
 mod queries;
+mod quorum_audit;
 mod script;
 mod step;
+mod targets;
 mod triggers;
+
+use synod_adapter::ids::FaultNumber;
+use synod_adapter::time::Instant;
+use synod_scenario::choices::Choices;
+
+use super::audit_state::AuditState;
+use super::bookmark::Script;
+use super::clients::Clients;
+use super::clients::checks::ClientChecks;
+use super::clients::client::Purpose;
+use super::clients::workload::Keys;
+use super::config::RunConfig;
+use super::context::{DynObserver, SimContext};
+use super::crash_point::CrashPointState;
+use super::due::{Due, Flight};
+use super::instrumentation::Instrumentation;
+use super::machine::Machines;
+use super::nemesis::Nemesis;
+use super::network::Network;
+use super::storage_checks::StorageChecks;
+use super::tally::Milestone;
+use super::trackers::Trackers;
+
+/// The whole state of a simulated cluster, with an observer of type `O`.
+pub(super) struct Simulation<O: ?Sized> {
+    pub config: RunConfig,
+    pub machines: Machines,
+    pub network: Network,
+    pub clients: Clients,
+    pub client_checks: ClientChecks,
+    pub nemesis: Nemesis,
+    pub script: Script,
+    pub trackers: Trackers,
+    pub instrumentation: Instrumentation,
+    pub storage_checks: StorageChecks,
+    pub audits: AuditState,
+    pub crash_points: CrashPointState,
+    /// Must be the last field, because it holds the observer.
+    pub ctx: SimContext<O>,
+}
+
+/// A [`Simulation`] whose observer type is erased.
+pub(super) type DynSimulation<'a> = Simulation<dyn DynObserver + 'a>;
+
+impl Simulation<()> {
+    /// Creates a cluster with formatted disks and an empty event queue.
+    pub fn new(config: RunConfig, choices: Box<dyn Choices>) -> Self {
+        let machines = Machines::formatted(&config);
+        let keys = Keys::of(&config.plan);
+        let client_checks = ClientChecks::new(config.planned_clients());
+        Self::from_parts(config, choices, machines, keys, client_checks)
+    }
+
+    fn from_parts(
+        config: RunConfig,
+        choices: Box<dyn Choices>,
+        machines: Machines,
+        keys: Keys,
+        client_checks: ClientChecks,
+    ) -> Self {
+        let clients = client_checks.total_clients();
+        Self {
+            machines,
+            network: Network::new(&config, clients.into()),
+            clients: Clients::new(&config, keys, clients),
+            client_checks,
+            nemesis: Nemesis::default(),
+            script: Script::default(),
+            trackers: Trackers::new(&config),
+            instrumentation: Instrumentation::new(&config),
+            storage_checks: StorageChecks::new(&config),
+            audits: AuditState::default(),
+            crash_points: CrashPointState::default(),
+            ctx: SimContext::new(&config.plan, choices),
+            config,
+        }
+    }
+
+    pub fn with_observer<O>(self, observer: O) -> Simulation<O> {
+        Simulation {
+            config: self.config,
+            machines: self.machines,
+            network: self.network,
+            clients: self.clients,
+            client_checks: self.client_checks,
+            nemesis: self.nemesis,
+            script: self.script,
+            trackers: self.trackers,
+            instrumentation: self.instrumentation,
+            storage_checks: self.storage_checks,
+            audits: self.audits,
+            crash_points: self.crash_points,
+            ctx: self.ctx.with_observer(observer),
+        }
+    }
+}
+
+impl<O: ?Sized> Simulation<O> {
+    /// Returns whether the observer has ended the run or an expectation has failed.
+    pub const fn has_ended(&self) -> bool {
+        self.ctx.stopped_by_observer || self.script.failure.is_some()
+    }
+}
+
+impl DynSimulation<'_> {
+    /// Schedules the first boots, the faults of the plan, the script and the workload.
+    pub fn start(&mut self) {
+        for node in self.config.replicas() {
+            self.publish_durable_names(node);
+            let fault = FaultNumber::NONE;
+            self.ctx.queue.push(Instant(0), Due::Boot { node, fault });
+        }
+        for (index, timed) in (0..).zip(&self.config.plan.nemesis) {
+            self.ctx.queue.push(timed.at, Due::Nemesis(index));
+        }
+        self.ctx.queue.push(Instant(0), Due::Script);
+        self.clients.begin(&mut self.ctx);
+    }
+
+    /// Returns an independent copy without the observer, or `None` if a process cannot be copied.
+    pub fn fork(&self) -> Option<Simulation<()>> {
+        Some(Simulation {
+            config: self.config.clone(),
+            machines: self.machines.fork()?,
+            network: self.network.clone(),
+            clients: self.clients.clone(),
+            client_checks: self.client_checks.clone(),
+            nemesis: self.nemesis.clone(),
+            script: self.script.clone(),
+            trackers: self.trackers.clone(),
+            instrumentation: self.instrumentation.clone(),
+            storage_checks: self.storage_checks.clone(),
+            audits: self.audits.fork(),
+            crash_points: self.crash_points.clone(),
+            ctx: self.ctx.fork(),
+        })
+    }
+
+    /// Replaces the source of random decisions by an independent one that `salt` determines.
+    pub fn branch(&mut self, salt: u64) {
+        self.ctx.choices = self.ctx.choices.branch(salt);
+    }
+
+    /// Handles the next scheduled event. Returns false if there is none or the run has ended.
+    pub fn advance(&mut self) -> bool {
+        if self.has_ended() {
+            return false;
+        }
+        let Some((time, event)) = self.ctx.queue.pop() else {
+            return false;
+        };
+        self.ctx.now = time;
+        self.ctx.counters.events += 1;
+        match event {
+            Due::Deliver(packet) => self.on_arrival(packet),
+            Due::Disk(op) => self.on_disk_completion(op),
+            Due::LateWrite(node, ticket) => self.machines[node].disk.land(ticket),
+            Due::Wake { node, boot } => self.on_timer(node, boot),
+            Due::Step { node, boot } => self.on_slow_step_end(node, boot),
+            Due::Boot { node, fault } => self.on_scheduled_boot(node, fault),
+            Due::Session(timer) => self.on_session_timer(timer),
+            Due::Commands(node) => self.deliver_commands(node),
+            Due::Client(client) => self
+                .clients
+                .on_wake(&mut self.ctx, &mut self.network, client),
+            Due::Nemesis(index) => self.on_scheduled_fault(index as usize),
+            Due::FaultEnds(number) => self.end_fault(number),
+            Due::Script => self.script.tick = true,
+        }
+        if !self.clients.finished.is_empty() {
+            self.route_finished_requests();
+        }
+        if self.script.is_hot() {
+            self.advance_script();
+        }
+        true
+    }
+
+    /// Handles all events up to and including `end`, and then sets the time to `end`. Stops early
+    /// if the run ends.
+    pub fn run_until(&mut self, end: Instant) {
+        while self.ctx.has_event_by(end) {
+            if !self.advance() {
+                return;
+            }
+        }
+        self.ctx.now = self.ctx.now.max(end);
+    }
+
+    /// Runs until every replica that may start is ready, or no event is due by `end`.
+    fn run_until_ready(&mut self, end: Instant) {
+        while !self.machines.iter().all(|(_, it)| it.banished || it.ready)
+            && self.ctx.has_event_by(end)
+            && self.has_events_left()
+            && self.advance()
+        {}
+    }
+
+    /// Runs until `requests` requests of checks have ended, or no event is due by `end`. Returns
+    /// false if the run ends or uses up its event budget first.
+    pub fn run_until_finished(&mut self, requests: usize, end: Instant) -> bool {
+        while self.client_checks.finished.len() < requests && self.ctx.has_event_by(end) {
+            if !self.has_events_left() || !self.advance() {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn has_events_left(&self) -> bool {
+        self.ctx.counters.events < self.config.plan.end.events
+    }
+
+    /// Handles a message that has reached the end of its link.
+    #[inline]
+    fn on_arrival(&mut self, packet: Flight) {
+        if !self.network.gets_out(&mut self.ctx, &packet) {
+            return;
+        }
+        let Some(node) = self.ctx.replica_at(packet.to) else {
+            return self.deliver_to_client(&packet);
+        };
+        if !self.network.keeps_order(&packet) {
+            return self.offer_message(node, packet);
+        }
+        let link = packet.link;
+        self.network.has_come(&mut self.ctx, packet);
+        while let Some(next) = self.network.next_in_order(link) {
+            self.offer_message(node, next);
+        }
+    }
+
+    fn deliver_to_client(&mut self, packet: &Flight) {
+        self.record_delivery(packet);
+        let sender = self.ctx.replica_at(packet.from);
+        let sender = sender.expect("only replicas send to clients");
+        let client = packet.to.0 - self.ctx.replicas;
+        let (ctx, network) = (&mut self.ctx, &mut self.network);
+        if self
+            .clients
+            .on_reply(ctx, network, client, sender, &packet.bytes)
+        {
+            self.trackers.leaders.answered(sender);
+        }
+    }
+
+    /// Records that the receiver takes `packet`.
+    #[inline]
+    fn record_delivery(&mut self, packet: &Flight) {
+        self.network.delivered(&mut self.ctx, packet);
+        if let Some(sender) = self.ctx.replica_at(packet.from)
+            && self.machines[sender].boot != packet.boot
+        {
+            self.ctx.count_milestone(Milestone::StaleMessageDelivered);
+        }
+    }
+
+    /// Hands each finished request to the script or to the checks, depending on its origin.
+    fn route_finished_requests(&mut self) {
+        for request in self.clients.finished.drain(..) {
+            match request.purpose {
+                Purpose::Script(_) | Purpose::Value => self.script.answers.push(request),
+                Purpose::Progress | Purpose::Audit => self.client_checks.finished.push(request),
+                Purpose::Workload => {}
+            }
+        }
+        self.script.tick |= !self.script.answers.is_empty();
+    }
+}

@@ -1,135 +1,109 @@
-//! The script: steps in order, each begun when the one before is complete and its time has come.
+//! Executing the script. A step starts when the previous step is complete and its time has come.
 //!
-//! Whether an expectation holds must not depend on facts, or a run would depend on how closely it
-//! is watched. Who leads is told from outside; that replicas are caught up can be told from facts
-//! only, so that step always takes its whole time, and is judged at its end, if there are facts.
+//! The time at which a step completes must not depend on instrumentation events, or the run would
+//! differ with and without them. Leaders are therefore derived from messages. Only instrumentation
+//! shows whether replicas have caught up, so that expectation always waits for its full time. It is
+//! evaluated at the end, and passes if checks do not use instrumentation.
 
 use synod_adapter::ids::Node;
 use synod_adapter::time::Span;
-use synod_check::checkers::jury::EXPECTATION;
-use synod_check::trace::event::Outcome;
-use synod_check::trace::observer::Observer;
-use synod_check::verdict::Failure;
-use synod_linearizability::history::operation::{Action, Call, Return, Text};
-use synod_reports::record::Verdict;
-use synod_scenario::asking::Slots;
-use synod_scenario::fault::{Boundary, Fault, Who};
-use synod_scenario::plan::{Expectation, Expected, Plan, Verb, When};
+use synod_linearizability::history::operation::Text;
+use synod_scenario::fault::{Boundary, Fault};
+use synod_scenario::plan::{Expectation, Expected, Verb};
 
-use crate::world::bookmark::{Expecting, Phase, Running, is_shown};
-use crate::world::clients::client::{Ask, Purpose};
+use super::DynSimulation;
+use crate::world::bookmark::{Phase, Running, is_shown};
+use crate::world::clients::client::{Ask, OnRefusal, Purpose};
 use crate::world::due::Due;
-use crate::world::machine::{Doom, State};
-use crate::world::world::World;
+use crate::world::machine::{PendingCrash, State};
+use crate::world::script_messages::{self, Observed};
 
-/// How long a death inside a step is waited for.
-const DOOM_MAX: Span = Span::from_secs(1);
+/// The longest time that the script waits for a crash that is to occur inside a step.
+const CRASH_IN_STEP_TIMEOUT: Span = Span::from_secs(1);
 
-/// Between two reads of a value that is not there yet.
-const READ_AGAIN: Span = Span::from_millis(20);
-
-/// Where a step stands: its line, if it has one, or its number in the script.
-fn place(line: u32, at: usize) -> String {
-    match line {
-        0 => format!("step {}", at + 1),
-        line => format!("line {line}"),
-    }
-}
-
-/// How a step stands.
-enum Standing {
+/// The state of a step that has started.
+enum StepStatus {
     Complete,
-    Open,
+    Pending,
     Failed(String),
 }
 
-impl<O: Observer> World<O> {
-    /// Says which expectations fail the run from here on.
-    pub const fn judge_expectations(&mut self, which: Expecting) {
-        self.script.expecting = which;
+impl StepStatus {
+    const fn complete_if(condition: bool) -> Self {
+        if condition {
+            Self::Complete
+        } else {
+            Self::Pending
+        }
     }
+}
 
-    /// How many steps have begun whose expectation is judged.
-    #[must_use]
-    pub const fn expectations_judged(&self) -> u64 {
-        self.script.judged
-    }
-
-    /// Goes as far through the script as it can be gone now.
-    pub(in crate::world) fn follow_script(&mut self) {
+impl DynSimulation<'_> {
+    /// Executes steps until one has to wait or fails.
+    pub(super) fn advance_script(&mut self) {
         self.script.tick = false;
-        let plan = self.plan.clone();
-        self.hear_answers(&plan);
+        let plan = self.config.plan.clone();
+        self.script.process_answers(&mut self.ctx, &plan);
         while let Some(step) = plan.script.get(self.script.at) {
-            match &self.script.phase {
-                Phase::Fresh => {
-                    let at = match step.when {
-                        When::Next => self.stage.now,
-                        When::After(span) => self.stage.now + span,
-                        When::At(at) => at.max(self.stage.now),
-                    };
-                    self.script.phase = Phase::Waiting(at);
-                    if at > self.stage.now {
-                        self.stage.agenda.push(at, Due::Script);
-                    }
-                }
-                Phase::Waiting(at) if *at > self.stage.now => return,
-                Phase::Waiting(_) => {
-                    let running = self.begin_step(&step.verb);
-                    if let Some(by) = running.by {
-                        self.stage.agenda.push(by, Due::Script);
-                    }
-                    self.script.phase = Phase::Running(running);
-                }
-                Phase::Running(_) => match self.look_at_step(&step.verb) {
-                    Standing::Open => return,
-                    Standing::Complete => {
-                        self.script.at += 1;
-                        self.script.phase = Phase::Fresh;
-                    }
-                    Standing::Failed(message) => {
-                        self.failure = Some(Failure::new(
-                            Verdict::Expectation,
-                            EXPECTATION,
-                            format!("{}: {message}", place(step.line, self.script.at)),
-                        ));
-                        return;
+            match self.script.phase {
+                Phase::Fresh => self.script.schedule_step(&mut self.ctx, &step.when),
+                Phase::Waiting(start) if start > self.ctx.now => return,
+                Phase::Waiting(_) => self.start_script_step(&step.verb),
+                Phase::Running(_) => match self.poll_script_step(&step.verb) {
+                    StepStatus::Pending => return,
+                    StepStatus::Complete => self.script.complete_step(),
+                    StepStatus::Failed(message) => {
+                        return self.script.fail(&plan, self.script.at, &message);
                     }
                 },
             }
         }
     }
 
-    fn begin_step(&mut self, verb: &Verb) -> Running {
-        let now = self.stage.now;
-        let is_judged = self.script.expecting.judges(verb) && is_shown(verb, self.subject);
-        self.script.judged += u64::from(is_judged);
-        let mut running = Running {
-            by: None,
-            read_at: Some(now),
+    fn start_script_step(&mut self, verb: &Verb) {
+        if self.script.expecting.judges(verb) && is_shown(verb, self.config.subject) {
+            self.script.judged += 1;
+        }
+        let committed = self.instrumentation.committed;
+        let nodes = self.perform_step_action(verb);
+        let deadline = time_limit(verb).map(|limit| self.ctx.now + limit);
+        if let Some(deadline) = deadline {
+            self.ctx.queue.push(deadline, Due::Script);
+        }
+        self.script.phase = Phase::Running(Running {
+            by: deadline,
+            read_at: Some(self.ctx.now),
             read: None,
-            nodes: Vec::new(),
-            chosen: self.chosen,
-        };
+            nodes,
+            chosen: committed,
+        });
+    }
+
+    /// Performs the immediate action of a step. Returns the replicas that the step then watches.
+    fn perform_step_action(&mut self, verb: &Verb) -> Vec<Node> {
         match verb {
             Verb::Inject {
                 number,
                 fault,
                 hold,
-            } => {
-                running.nodes = self.begin_fault(*number, fault, *hold);
-                running.by = is_in_step(fault).then_some(now + DOOM_MAX);
+            } => return self.start_fault(*number, fault, *hold),
+            Verb::Expect {
+                what:
+                    Expectation::CaughtUp(target)
+                    | Expectation::Halted(target)
+                    | Expectation::Ready(target),
+                ..
+            } => return self.resolve(target),
+            Verb::Heal(scope) => self.heal(*scope),
+            Verb::Restart(target) => {
+                for node in self.resolve(target) {
+                    self.restart(node);
+                }
             }
-            Verb::Heal(what) => self.heal(*what),
-            Verb::Restart(who) => {
-                let nodes = self.resolve(who);
-                self.restart(&nodes);
-            }
-            Verb::Resume(who) => {
-                let nodes = self.resolve(who);
-                nodes
-                    .iter()
-                    .for_each(|node| self.resume(usize::from(node.0)));
+            Verb::Resume(target) => {
+                for node in self.resolve(target) {
+                    self.resume(node);
+                }
             }
             Verb::Invoke {
                 client,
@@ -138,310 +112,164 @@ impl<O: Observer> World<O> {
                 background,
             } => {
                 self.script.background += usize::from(*background);
-                let purpose = Purpose::Script(
-                    u32::try_from(self.script.at).expect("a script has fewer steps"),
-                );
-                let takes_no = expect.contains(&Expected::Refused);
-                let patience = self.plan.workload.patience;
-                let ask = Ask {
+                let index = u32::try_from(self.script.at).expect("step indices fit in 32 bits");
+                let request = Ask {
                     client: *client,
                     call: call.clone(),
-                    purpose,
-                    patience,
-                    takes_no,
+                    purpose: Purpose::Script(index),
+                    patience: self.config.plan.workload.patience,
+                    on_refusal: if expect.contains(&Expected::Refused) {
+                        OnRefusal::Fail
+                    } else {
+                        OnRefusal::Retry
+                    },
                 };
-                self.clients.ask(&mut self.stage, &mut self.network, ask);
+                self.clients.ask(&mut self.ctx, &mut self.network, request);
             }
-            Verb::Expect {
-                what,
-                within,
-                throughout,
-            } => {
-                running.by = throughout.or(*within).map(|span| now + span);
-                if let Expectation::CaughtUp(who)
-                | Expectation::Halted(who)
-                | Expectation::Ready(who) = what
-                {
-                    running.nodes = self.resolve(who);
-                }
-            }
-            Verb::Sleep(span) => running.by = Some(now + *span),
+            Verb::Expect { .. } | Verb::Sleep(_) => {}
         }
-        running
+        Vec::new()
     }
 
-    /// How the step that is under way stands.
-    fn look_at_step(&mut self, verb: &Verb) -> Standing {
-        let Phase::Running(running) = &self.script.phase else {
-            return Standing::Open;
+    fn poll_script_step(&mut self, verb: &Verb) -> StepStatus {
+        let Some(step) = self.script.running() else {
+            return StepStatus::Pending;
         };
-        let over = running.by.is_none_or(|by| by <= self.stage.now);
+        let expired = step.by.is_none_or(|deadline| deadline <= self.ctx.now);
         match verb {
-            Verb::Inject { fault, .. } if is_in_step(fault) => {
-                let waits = |node: &Node| {
-                    let dooms = &self.machines[usize::from(node.0)].dooms;
-                    dooms.iter().any(|doom| matches!(doom, Doom::InStep(..)))
+            Verb::Inject { fault, .. } if is_crash_in_step(fault) => {
+                let is_pending = |node: &Node| {
+                    let mut crashes = self.machines[*node].pending_crashes.iter();
+                    crashes.any(PendingCrash::is_in_step)
                 };
-                if over || !running.nodes.iter().any(waits) {
-                    Standing::Complete
-                } else {
-                    Standing::Open
-                }
+                StepStatus::complete_if(expired || !step.nodes.iter().any(is_pending))
             }
             Verb::Inject { .. } | Verb::Heal(_) | Verb::Restart(_) | Verb::Resume(_) => {
-                Standing::Complete
+                StepStatus::Complete
             }
-            // An answer in the foreground moves the script on when it is heard.
-            Verb::Invoke { background, .. } => {
-                if *background {
-                    Standing::Complete
-                } else {
-                    Standing::Open
-                }
-            }
-            Verb::Sleep(_) => {
-                if over {
-                    Standing::Complete
-                } else {
-                    Standing::Open
-                }
-            }
+            // `Script::process_answers` completes a step that waits for its response.
+            Verb::Invoke { background, .. } => StepStatus::complete_if(*background),
+            Verb::Sleep(_) => StepStatus::complete_if(expired),
             Verb::Expect {
                 what,
                 within,
                 throughout,
             } => {
-                let holds = self.holds(what, over);
-                if !self.script.expecting.judges(verb) {
-                    let has_come = holds == Some(true) && throughout.is_none();
-                    return if over || has_come {
-                        Standing::Complete
-                    } else {
-                        Standing::Open
-                    };
-                }
-                let Some(holds) = holds else {
-                    return if over {
-                        Standing::Failed(format!(
-                            "expected {}; no read was answered",
-                            describe(what)
-                        ))
-                    } else {
-                        Standing::Open
-                    };
-                };
-                match (holds, throughout) {
-                    (true, None) => Standing::Complete,
-                    (true, Some(_)) | (false, None) if !over => Standing::Open,
-                    (true, Some(_)) => Standing::Complete,
-                    (false, _) => {
-                        let when = match (within, throughout) {
-                            (_, Some(span)) => format!(" throughout {span}"),
-                            (Some(span), None) => format!(" within {span}"),
-                            (None, None) => String::new(),
-                        };
-                        Standing::Failed(format!(
-                            "expected {}{when}{}",
-                            describe(what),
-                            self.instead(what)
-                        ))
+                let holds = self.evaluate(what, expired);
+                match holds {
+                    Some(true) => StepStatus::complete_if(expired || throughout.is_none()),
+                    _ if !self.script.expecting.judges(verb) => StepStatus::complete_if(expired),
+                    None if expired => StepStatus::Failed(script_messages::never_read(what)),
+                    Some(false) if expired || throughout.is_some() => {
+                        let observed = self.observed_instead_of(what);
+                        let message = script_messages::unmet(what, *within, *throughout, &observed);
+                        StepStatus::Failed(message)
                     }
+                    None | Some(false) => StepStatus::Pending,
                 }
             }
         }
     }
 
-    /// Whether it holds now; none when nobody can say yet.
-    fn holds(&mut self, what: &Expectation, over: bool) -> Option<bool> {
-        let now = self.stage.now;
-        match what {
-            Expectation::Leader(who) if !self.subject.has_leader() => Some(
-                self.candidates(who)
-                    .iter()
-                    .any(|node| self.machines[usize::from(node.0)].runs()),
-            ),
-            Expectation::NoLeader(_) if !self.subject.has_leader() => Some(true),
-            Expectation::Leader(who) => {
-                let among = self.candidates(who);
-                let latest = self.roles.latest();
-                Some(latest.is_some_and(|leader| {
-                    among.contains(&leader)
-                        && self.machines[usize::from(leader.0)].runs()
-                        && self.roles.leads(leader, now)
-                }))
+    /// Returns whether `expectation` holds now, or `None` if that is not yet known. `expired` says
+    /// whether the step's time is up.
+    fn evaluate(&mut self, expectation: &Expectation, expired: bool) -> Option<bool> {
+        let has_leader = self.config.subject.has_leader();
+        let step = self.script.running()?;
+        match expectation {
+            Expectation::Leader(among) => {
+                let candidates = self.resolve_leader_candidates(among);
+                Some(if has_leader {
+                    let latest = self.trackers.leaders.latest();
+                    latest.is_some_and(|it| candidates.contains(&it) && self.is_active_leader(it))
+                } else {
+                    candidates.iter().any(|node| self.machines[*node].runs())
+                })
             }
-            Expectation::NoLeader(who) => {
-                let among = self.candidates(who);
-                Some(!among.iter().any(|node| {
-                    self.machines[usize::from(node.0)].runs() && self.roles.leads(*node, now)
-                }))
+            Expectation::NoLeader(_) if !has_leader => Some(true),
+            Expectation::NoLeader(among) => {
+                let candidates = self.resolve_leader_candidates(among);
+                Some(!candidates.iter().any(|node| self.is_active_leader(*node)))
             }
             Expectation::Value { key, is } => {
-                let Phase::Running(running) = &mut self.script.phase else {
-                    return None;
-                };
-                let holds = running.read.as_ref().map(|read| read == is);
-                if running.read_at.is_some_and(|at| at <= now) && !over {
-                    running.read_at = None;
-                    let call = Call {
-                        key: key.clone(),
-                        action: Action::Get,
-                    };
-                    let ask = Ask {
-                        client: self.reader(0),
-                        call,
-                        purpose: Purpose::Value,
-                        patience: self.plan.workload.patience,
-                        takes_no: false,
-                    };
-                    self.clients.ask(&mut self.stage, &mut self.network, ask);
+                let holds = step.read.as_ref().map(|value| value == is);
+                if !expired {
+                    self.read_if_due(key);
                 }
                 holds
             }
-            Expectation::CaughtUp(_) if !over => Some(false),
+            Expectation::CaughtUp(_) if !expired => Some(false),
+            Expectation::CaughtUp(_) if !self.instrumentation.is_checked() => Some(true),
             Expectation::CaughtUp(_) => {
-                let Phase::Running(running) = &self.script.phase else {
-                    return None;
-                };
-                Some(self.blind || self.behind_of(&running.nodes, running.chosen).is_empty())
+                Some(self.describe_lagging(&step.nodes, step.chosen).is_empty())
             }
             Expectation::Halted(_) => {
-                let Phase::Running(running) = &self.script.phase else {
-                    return None;
-                };
-                Some(running.nodes.iter().all(|node| {
-                    matches!(
-                        self.machines[usize::from(node.0)].state,
-                        State::Halted { .. }
-                    )
-                }))
+                let mut states = step.nodes.iter().map(|node| self.machines[*node].state);
+                Some(states.all(|state| matches!(state, State::Halted { .. })))
             }
+            Expectation::Ready(_) => Some(self.machines.are_serving(&step.nodes)),
             Expectation::Operations(count) => Some(self.clients.acknowledged >= *count),
             Expectation::Lag {
                 node,
-                slots: (low, high),
-            } => match &self.holders {
-                Some(holders) => {
-                    let lag = holders.lag(*node);
-                    Some(*low <= lag && high.is_none_or(|high| lag <= high))
-                }
-                // Nobody reads the media: the step takes its time.
-                None => over.then_some(true),
+                slots: (min, max),
+            } => match self.trackers.lag(*node) {
+                Some(lag) => Some(*min <= lag && max.is_none_or(|max| lag <= max)),
+                // The engine's files cannot be decoded, so the step only waits for its full time.
+                None => expired.then_some(true),
             },
-            Expectation::Ready(_) => {
-                let Phase::Running(running) = &self.script.phase else {
-                    return None;
-                };
-                Some(self.are_ready(&running.nodes))
-            }
         }
     }
 
-    /// Whom an expectation about leaders means; unlike a step, it names nobody.
-    fn candidates(&mut self, who: &Who) -> Vec<Node> {
-        let all = (0..self.plan.cluster.replicas).map(Node);
-        match who {
-            Who::All => all.collect(),
-            Who::Nodes(nodes) => nodes.clone(),
-            Who::Leader => self.roles.latest().into_iter().collect(),
-            Who::Others => all.filter(|node| Some(*node) != self.roles.named).collect(),
-            Who::Follower => self.follower().into_iter().collect(),
-            Who::Acknowledgers(among) => self.of_newest_votes(among, true),
-            Who::Laggards(among) => self.of_newest_votes(among, false),
-            Who::LastHolder => self.last_holder().into_iter().collect(),
+    /// Starts the next read of `key` for a value expectation, if that read is due.
+    fn read_if_due(&mut self, key: &Text) {
+        if let Phase::Running(step) = &mut self.script.phase
+            && step.read_at.take_if(|due| *due <= self.ctx.now).is_some()
+        {
+            let client = self.client_checks.script_reader();
+            let timeout = self.config.plan.workload.patience;
+            let read = Ask::read(client, key.clone(), Purpose::Value, timeout);
+            self.clients.ask(&mut self.ctx, &mut self.network, read);
         }
     }
 
-    /// What there was instead of what was expected.
-    fn instead(&self, what: &Expectation) -> String {
-        match (what, &self.script.phase) {
-            (
-                Expectation::Value { .. },
-                Phase::Running(Running {
-                    read: Some(read), ..
-                }),
-            ) => format!("; it is {}", shown(read.as_ref())),
-            (Expectation::CaughtUp(_) | Expectation::Ready(_), Phase::Running(running)) => {
-                format!(
-                    "; {}",
-                    self.behind_of(&running.nodes, running.chosen).join(", ")
-                )
-            }
-            (Expectation::Lag { node, .. }, _) => match &self.holders {
-                Some(holders) => format!("; it lacks {}", holders.lag(*node)),
-                None => String::new(),
+    fn observed_instead_of(&self, expectation: &Expectation) -> Observed<'_> {
+        let Some(step) = self.script.running() else {
+            return Observed::Nothing;
+        };
+        match expectation {
+            Expectation::Value { .. } => match &step.read {
+                Some(value) => Observed::Value(value.as_ref()),
+                None => Observed::Nothing,
             },
-            (Expectation::Operations(_), _) => {
-                format!("; {} were answered", self.clients.acknowledged)
+            Expectation::CaughtUp(_) | Expectation::Ready(_) => {
+                Observed::Behind(self.describe_lagging(&step.nodes, step.chosen))
             }
-            (Expectation::Leader(_) | Expectation::NoLeader(_), _) => match self.roles.latest() {
-                Some(leader) => format!("; the last to lead is {leader}"),
-                None => "; nobody has led".to_owned(),
-            },
-            _ => String::new(),
-        }
-    }
-
-    /// Takes what requests of the script came to.
-    fn hear_answers(&mut self, plan: &Plan) {
-        for finished in std::mem::take(&mut self.script.answers) {
-            match finished.purpose {
-                Purpose::Script(step) => {
-                    let Some(
-                        verb @ Verb::Invoke {
-                            client,
-                            expect,
-                            background,
-                            ..
-                        },
-                    ) = plan.script.get(step as usize).map(|step| &step.verb)
-                    else {
-                        continue;
-                    };
-                    if self.script.expecting.judges(verb)
-                        && !expect
-                            .iter()
-                            .any(|expected| fits(expected, &finished.outcome))
-                    {
-                        let line = plan.script[step as usize].line;
-                        let message = format!(
-                            "{}: the operation of {client} ended as {}",
-                            place(line, step as usize),
-                            ended(&finished.outcome)
-                        );
-                        self.failure =
-                            Some(Failure::new(Verdict::Expectation, EXPECTATION, message));
-                        return;
-                    }
-                    if *background {
-                        self.script.background -= 1;
-                    } else if step as usize == self.script.at {
-                        self.script.at += 1;
-                        self.script.phase = Phase::Fresh;
-                    }
-                }
-                Purpose::Value => {
-                    let Phase::Running(running) = &mut self.script.phase else {
-                        continue;
-                    };
-                    if let Outcome::Ok {
-                        result: Return::Value(value),
-                        ..
-                    } = finished.outcome
-                    {
-                        running.read = Some(value);
-                    }
-                    let again = self.stage.now + READ_AGAIN;
-                    running.read_at = Some(again);
-                    self.stage.agenda.push(again, Due::Script);
-                }
-                Purpose::Workload | Purpose::Progress | Purpose::Audit => {}
+            Expectation::Lag { node, .. } => {
+                let lag = self.trackers.lag(*node);
+                lag.map_or(Observed::Nothing, Observed::Lag)
             }
+            Expectation::Operations(_) => Observed::Operations(self.clients.acknowledged),
+            Expectation::Leader(_) | Expectation::NoLeader(_) => {
+                Observed::Leader(self.trackers.leaders.latest())
+            }
+            Expectation::Halted(_) => Observed::Nothing,
         }
     }
 }
 
-const fn is_in_step(fault: &Fault) -> bool {
+/// Returns the longest time that a step can take, for a step that has such a limit.
+fn time_limit(verb: &Verb) -> Option<Span> {
+    match verb {
+        Verb::Inject { fault, .. } => is_crash_in_step(fault).then_some(CRASH_IN_STEP_TIMEOUT),
+        Verb::Expect {
+            within, throughout, ..
+        } => throughout.or(*within),
+        Verb::Sleep(duration) => Some(*duration),
+        Verb::Heal(_) | Verb::Restart(_) | Verb::Resume(_) | Verb::Invoke { .. } => None,
+    }
+}
+
+const fn is_crash_in_step(fault: &Fault) -> bool {
     matches!(
         fault,
         Fault::Kill {
@@ -452,85 +280,4 @@ const fn is_in_step(fault: &Fault) -> bool {
             ..
         }
     )
-}
-
-fn fits(expected: &Expected, outcome: &Outcome) -> bool {
-    match (expected, outcome) {
-        (Expected::Ok, Outcome::Ok { result, .. }) => !matches!(result, Return::Mismatch(_)),
-        (
-            Expected::Value(value),
-            Outcome::Ok {
-                result: Return::Value(got),
-                ..
-            },
-        ) => value == got,
-        (Expected::Timeout, Outcome::Unknown) | (Expected::Refused, Outcome::Fail) => true,
-        (
-            Expected::Mismatch,
-            Outcome::Ok {
-                result: Return::Mismatch(_),
-                ..
-            },
-        ) => true,
-        _ => false,
-    }
-}
-
-fn ended(outcome: &Outcome) -> String {
-    match outcome {
-        Outcome::Ok {
-            result: Return::Done,
-            ..
-        } => "ok".to_owned(),
-        Outcome::Ok {
-            result: Return::Value(value),
-            ..
-        } => format!("ok with {}", shown(value.as_ref())),
-        Outcome::Ok {
-            result: Return::Mismatch(value),
-            ..
-        } => format!("a mismatch with {}", shown(value.as_ref())),
-        Outcome::Fail => "refused".to_owned(),
-        Outcome::Unknown => "timeout".to_owned(),
-    }
-}
-
-fn shown(value: Option<&Text>) -> String {
-    value.map_or_else(
-        || "absent".to_owned(),
-        |value| format!("{:?}", String::from_utf8_lossy(value)),
-    )
-}
-
-fn describe(what: &Expectation) -> String {
-    let whom = |who: &Who| match who {
-        Who::All => "all".to_owned(),
-        Who::Leader => "the leader".to_owned(),
-        Who::Others => "the others".to_owned(),
-        Who::Follower => "a follower".to_owned(),
-        Who::Acknowledgers(_) => "the acknowledgers".to_owned(),
-        Who::Laggards(_) => "the laggards".to_owned(),
-        Who::LastHolder => "the last holder".to_owned(),
-        Who::Nodes(nodes) => nodes
-            .iter()
-            .map(ToString::to_string)
-            .collect::<Vec<_>>()
-            .join(", "),
-    };
-    match what {
-        Expectation::Leader(who) => format!("a leader among {}", whom(who)),
-        Expectation::NoLeader(who) => format!("no leader among {}", whom(who)),
-        Expectation::Value { key, is } => format!(
-            "{:?} to be {}",
-            String::from_utf8_lossy(key),
-            shown(is.as_ref())
-        ),
-        Expectation::CaughtUp(who) => format!("{} to be caught up", whom(who)),
-        Expectation::Halted(who) => format!("{} to have halted", whom(who)),
-        Expectation::Ready(who) => format!("{} to be ready", whom(who)),
-        Expectation::Operations(count) => format!("{count} operations to be answered"),
-        Expectation::Lag { node, slots } => {
-            format!("{node} to lack {} chosen slots", Slots::shown(*slots))
-        }
-    }
 }

@@ -1,82 +1,75 @@
-//! Moments of what processes do, which faults wait for: a process dies before it does such a thing, or the
-//! network is cut just before that is done.
+//! Triggers: outputs of a process just before which a crash or a network fault occurs.
 
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Answer, Output};
-use synod_check::trace::observer::Observer;
 use synod_port::files::{DiskOp, FileName};
 use synod_scenario::fault::{DiskWork, Fault, Moment};
 use synod_scenario::kinds::include;
 
-use crate::world::nemesis::active::Active;
-use crate::world::world::World;
+use super::DynSimulation;
 
-impl<O: Observer> World<O> {
-    /// Whether a fault of the network waits for a moment.
-    pub(in crate::world) fn awaits_moment(&self) -> bool {
-        let waits = |active: &Active| matches!(active.fault, Fault::Before(..));
-        self.active.iter().any(waits)
-    }
-
-    /// A node is about to do this: the faults of the network that wait for it begin.
-    pub(in crate::world) fn about_to(&mut self, node: Node, output: &Output) {
-        let mut at = 0;
-        while let Some(active) = self.active.get(at) {
+impl DynSimulation<'_> {
+    /// Starts the network faults whose trigger matches the `output` that `node` is about to execute.
+    pub(super) fn start_triggered_faults(&mut self, node: Node, output: &Output) {
+        let mut index = 0;
+        while let Some(active) = self.nemesis.active.get(index) {
             match &active.fault {
-                Fault::Before(moment, fault) if self.is_moment(node, output, moment) => {
+                Fault::Before(trigger, fault) if self.matches_trigger(node, output, trigger) => {
                     let (number, fault) = (active.number, fault.clone());
-                    self.active.remove(at);
-                    self.comes_by_itself(number, &fault, None);
+                    self.nemesis.active.remove(index);
+                    // The end is already scheduled under the same number.
+                    self.start_unscripted_fault(number, &fault, None);
                 }
-                _ => at += 1,
+                _ => index += 1,
             }
         }
     }
 
-    /// Whether this is the moment that is meant.
-    pub(in crate::world) fn is_moment(&self, node: Node, output: &Output, moment: &Moment) -> bool {
-        match (moment, output) {
+    /// Returns whether `output` of `node` matches `trigger`.
+    pub(super) fn matches_trigger(&self, node: Node, output: &Output, trigger: &Moment) -> bool {
+        match (trigger, output) {
             (Moment::Send(kinds), Output::Send { bytes, .. }) => {
-                let reader = self.subject.reader();
-                include(kinds, || reader.and_then(|reader| reader.kind_of(bytes)))
+                include(kinds, || self.config.subject.reader()?.kind_of(bytes))
             }
             (
-                Moment::Sync(name),
+                Moment::Sync(prefix),
                 Output::Disk {
                     what: DiskOp::Sync(file),
                     ..
                 },
             ) => {
-                let disk = &self.machines[usize::from(node.0)].disk;
-                file.as_str().starts_with(&name[..]) && disk.is_unsynced(*file)
+                let disk = &self.machines[node].disk;
+                file.as_str().starts_with(&prefix[..]) && disk.is_unsynced(*file)
             }
-            (Moment::Disk(work, name), Output::Disk { what, .. }) => is_work(what, *work, name),
+            (Moment::Disk(kind, prefix), Output::Disk { what, .. }) => {
+                matches_disk_op(what, *kind, prefix)
+            }
             (Moment::CompletesQuorum, Output::Send { bytes, .. }) => {
-                let votes = self.votes.as_ref();
-                votes.is_some_and(|votes| votes.completes(node, bytes))
+                let accepts = self.trackers.accepts.as_ref();
+                accepts.is_some_and(|accepts| accepts.completes(node, bytes))
             }
             (Moment::FirstAck, Output::Reply { bytes, .. }) => self.is_first_ack(node, bytes),
             _ => false,
         }
     }
 
-    /// Whether a reply is the first acknowledgement since this node leads in another's place.
-    pub(in crate::world) fn is_first_ack(&self, node: Node, reply: &[u8]) -> bool {
-        let answer = || self.subject.dialect().reply(reply);
-        self.roles.is_unheard(node) && matches!(answer(), Some(Answer::Done { .. }))
+    /// Returns whether `reply` is the first acknowledgement since `node` replaced another leader.
+    pub(super) fn is_first_ack(&self, node: Node, reply: &[u8]) -> bool {
+        let decoded = || self.config.subject.dialect().reply(reply);
+        self.trackers.leaders.is_unheard(node) && matches!(decoded(), Some(Answer::Done { .. }))
     }
 }
 
-/// Whether an operation is this work, on a file whose name starts so.
-fn is_work(what: &DiskOp, work: DiskWork, name: &str) -> bool {
-    let is_meant = |file: &FileName| file.as_str().starts_with(name);
-    match (work, what) {
+/// Returns whether `op` is of `kind` and acts on a file whose name starts with `prefix`.
+fn matches_disk_op(op: &DiskOp, kind: DiskWork, prefix: &str) -> bool {
+    let has_prefix = |file: &FileName| file.as_str().starts_with(prefix);
+    match (kind, op) {
         (DiskWork::Create, DiskOp::Create(file))
         | (DiskWork::Write, DiskOp::Write { file, .. })
         | (DiskWork::Sync, DiskOp::Sync(file))
         | (DiskWork::Remove, DiskOp::Remove(file))
-        | (DiskWork::Truncate, DiskOp::Truncate { file, .. }) => is_meant(file),
-        (DiskWork::Rename, DiskOp::Rename { from, to }) => is_meant(from) || is_meant(to),
+        | (DiskWork::Truncate, DiskOp::Truncate { file, .. }) => has_prefix(file),
+        (DiskWork::Rename, DiskOp::Rename { from, to }) => has_prefix(from) || has_prefix(to),
         (DiskWork::SyncDir, DiskOp::SyncDir) => true,
         _ => false,
     }
@@ -88,9 +81,10 @@ mod tests {
     use synod_scenario::value::Word;
 
     #[test]
-    fn an_operation_is_one_kind_of_work_on_its_own_files() {
-        let file = |name| FileName::new(name).expect("a name");
+    fn disk_trigger_matches_only_its_operation_and_files() {
+        let file = |name| FileName::new(name).expect("the name is valid");
         let (log, tmp) = (file("log-1"), file("tmp-1"));
+        // In the order of `DiskWork::WORDS`.
         let operations = [
             DiskOp::Create(log),
             DiskOp::Write {
@@ -107,16 +101,15 @@ mod tests {
             },
             DiskOp::SyncDir,
         ];
-        for (at, (word, work)) in DiskWork::WORDS.iter().enumerate() {
-            let is = |name| {
-                let places = operations.iter().enumerate();
-                let is = places.filter(|(_, what)| is_work(what, *work, name));
-                is.map(|(place, _)| place).collect::<Vec<_>>()
+        for (index, (word, kind)) in DiskWork::WORDS.iter().enumerate() {
+            let matching = |prefix| -> Vec<usize> {
+                let matches = |index: &usize| matches_disk_op(&operations[*index], *kind, prefix);
+                (0..operations.len()).filter(matches).collect()
             };
-            assert_eq!(is("log"), [at], "{word}");
-            let by_another = matches!(work, DiskWork::Rename | DiskWork::SyncDir);
-            assert_eq!(!is("tmp").is_empty(), by_another, "{word}");
+            assert_eq!(matching("log"), [index], "{word}");
+            let involves_tmp = matches!(kind, DiskWork::Rename | DiskWork::SyncDir);
+            assert_eq!(!matching("tmp").is_empty(), involves_tmp, "{word}");
         }
-        assert!(!is_work(&DiskOp::List, DiskWork::Write, ""));
+        assert!(!matches_disk_op(&DiskOp::List, DiskWork::Write, ""));
     }
 }

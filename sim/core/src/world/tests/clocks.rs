@@ -1,98 +1,104 @@
-//! What clocks keep, as replicas see it that lend each other leases.
+//! The clock bounds that an engine assumes, tested with replicas that grant each other leases.
 
 use std::sync::Arc;
 
 use synod_adapter::contract::Clocks;
 use synod_adapter::process::{Dialect, Input, Now, Output, Process, Setup, Subject};
-use synod_builtin::paxos::Synod;
 use synod_port::files::FileName;
-use synod_scenario::library::Library;
 use synod_scenario::plan::Clock;
-use synod_sweep::applying::lacking;
-use synod_sweep::source::planned;
-use toml::Spanned;
 
 use super::*;
-use crate::glossary::names;
 use crate::ping::Silent;
 
-/// How long a lease is, by the clock of whoever lends it.
+/// The duration of a lease in nanoseconds, on the grantor's clock.
 const LEASE: u64 = 100_000_000;
 
-const TOO_SOON: &str = "a lease was over too soon";
-const TO_COME: &str = "a time that is still to come";
+const EARLY_EXPIRY: &str = "a lease expired too early";
+const FUTURE_TIMESTAMP: &str = "a timestamp is in the future";
 
-/// Takes leases of all others, and stops when one is over sooner, by its own clock, than clocks may differ.
+/// Requests leases from all peers. Halts if a lease expires earlier, or a timestamp is later, than
+/// the clock bounds allow.
 #[derive(Clone)]
-struct Lender {
-    keeps: Clocks,
+struct LeaseProcess {
+    bounds: Clocks,
     node: Node,
     replicas: u8,
     boot: u64,
-    /// When it asks for leases again.
+    /// The time of the next round of lease requests.
     next: u64,
-    /// What it lent: until when, to whom, and in which boot and when that was asked for.
-    lent: Vec<(u64, Node, [u64; 2])>,
+    granted: Vec<Lease>,
 }
 
-impl Lender {
-    /// A lease is asked for, or is over.
-    fn says(now: Now, to: Node, over: bool, [boot, asked]: [u64; 2]) -> Output {
-        let words = [now.wall, over.into(), boot, asked];
+#[derive(Clone)]
+struct Lease {
+    expires: u64,
+    holder: Node,
+    /// The holder's boot, and its monotonic time when it made the request.
+    request: [u64; 2],
+}
+
+impl LeaseProcess {
+    /// Returns a lease request, or with `expired` the notice that a lease has expired.
+    fn message(now: Now, to: Node, expired: bool, [boot, asked]: [u64; 2]) -> Output {
+        let words = [now.wall, expired.into(), boot, asked];
         let bytes = words.map(u64::to_le_bytes).concat();
         let bytes = Arc::from(bytes);
         Output::Send { to, bytes }
     }
 
-    fn hears(&mut self, now: Now, from: Node, bytes: &[u8]) -> Result<(), &'static str> {
+    fn receive(&mut self, now: Now, from: Node, bytes: &[u8]) -> Result<(), &'static str> {
         let word = |at: usize| u64::from_le_bytes(bytes[at..at + 8].try_into().expect("8 bytes"));
-        let [wall, over, boot, asked] = [0, 8, 16, 24].map(word);
-        if wall > now.wall + 2 * self.keeps.wall.map_or(0, |most| most.0) {
-            return Err(TO_COME);
+        let [wall, expired, boot, asked] = [0, 8, 16, 24].map(word);
+        if wall > now.wall + 2 * self.bounds.wall.map_or(0, |bound| bound.0) {
+            return Err(FUTURE_TIMESTAMP);
         }
-        if over == 0 {
-            self.lent.push((now.mono + LEASE, from, [boot, asked]));
+        if expired == 0 {
+            self.granted.push(Lease {
+                expires: now.mono + LEASE,
+                holder: from,
+                request: [boot, asked],
+            });
             return Ok(());
         }
-        let most = u64::from(self.keeps.drift.unwrap_or(0));
-        // Clocks count whole nanoseconds.
-        let least = LEASE - LEASE / 1_000_000 * 2 * most - 10;
-        let early = boot == self.boot && now.mono - asked < least;
-        (!early).then_some(()).ok_or(TOO_SOON)
+        let bound = u64::from(self.bounds.drift.unwrap_or(0));
+        // The margin of 10 ns covers the rounding to whole nanoseconds.
+        let shortest = LEASE - LEASE / 1_000_000 * 2 * bound - 10;
+        let early = boot == self.boot && now.mono - asked < shortest;
+        (!early).then_some(()).ok_or(EARLY_EXPIRY)
     }
 }
 
-impl Process for Lender {
+impl Process for LeaseProcess {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
-        let heard = match input {
+        let result = match input {
             Input::Boot { entropy } => {
                 let [a, b, c, d, e, f, g, h, ..] = entropy;
                 self.boot = u64::from_le_bytes([a, b, c, d, e, f, g, h]);
                 out.push(Output::Ready);
                 Ok(())
             }
-            Input::Message { from, bytes } => self.hears(now, from, bytes),
+            Input::Message { from, bytes } => self.receive(now, from, bytes),
             _ => Ok(()),
         };
-        if let Err(reason) = heard {
+        if let Err(reason) = result {
             out.push(Output::Halt {
                 reason: reason.to_owned(),
                 damaged: false,
             });
             return;
         }
-        let over = self.lent.extract_if(.., |lease| lease.0 <= now.mono);
-        out.extend(over.map(|(_, to, asked)| Self::says(now, to, true, asked)));
+        let expired = self.granted.extract_if(.., |it| it.expires <= now.mono);
+        out.extend(expired.map(|lease| Self::message(now, lease.holder, true, lease.request)));
         if self.next <= now.mono {
             self.next = now.mono + LEASE / 2;
             let (me, asked) = (self.node, [self.boot, now.mono]);
             let others = (0..self.replicas).map(Node).filter(|node| *node != me);
-            out.extend(others.map(|to| Self::says(now, to, false, asked)));
+            out.extend(others.map(|to| Self::message(now, to, false, asked)));
         }
     }
 
     fn deadline(&self) -> Option<u64> {
-        let ends = self.lent.iter().map(|lease| lease.0);
+        let ends = self.granted.iter().map(|lease| lease.expires);
         ends.chain([self.next]).min()
     }
 
@@ -101,9 +107,9 @@ impl Process for Lender {
     }
 }
 
-struct Lenders(Clocks);
+struct LeaseSubject(Clocks);
 
-impl Subject for Lenders {
+impl Subject for LeaseSubject {
     fn name(&self) -> &'static str {
         "lenders"
     }
@@ -113,13 +119,13 @@ impl Subject for Lenders {
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Box::new(Lender {
-            keeps: self.0,
+        Box::new(LeaseProcess {
+            bounds: self.0,
             node,
             replicas: setup.replicas,
             boot: 0,
             next: 0,
-            lent: Vec::new(),
+            granted: Vec::new(),
         })
     }
 
@@ -132,11 +138,11 @@ impl Subject for Lenders {
     }
 }
 
-static USUAL: Lenders = Lenders(Clocks {
+static BOUNDED: LeaseSubject = LeaseSubject(Clocks {
     drift: Some(500),
     wall: Some(Span::from_millis(100)),
 });
-static EXACT: Lenders = Lenders(Clocks {
+static EXACT: LeaseSubject = LeaseSubject(Clocks {
     drift: Some(0),
     wall: Some(Span(0)),
 });
@@ -145,90 +151,66 @@ fn drift(who: Who, ppm: i32) -> Fault {
     Fault::ClockDrift { who, ppm }
 }
 
-/// Replicas that are next to each other, with these faults.
-fn close(faults: &[(u64, u64, Fault)]) -> Plan {
+/// Returns a plan with `faults` and a network latency of 1 ns.
+fn low_latency_plan(faults: &[(u64, u64, Fault)]) -> Plan {
     let mut plan = testing::with(faults);
     plan.network.latency = Distribution::Constant(Span(1));
     plan
 }
 
-fn lent(subject: &'static Lenders, plan: Plan) -> (Option<String>, World<()>) {
+/// Runs `plan` for two seconds. Returns the reason of the first halt, and the world.
+fn run_leases(subject: &'static LeaseSubject, plan: Plan) -> (Option<String>, World<()>) {
     let mut world = testing::world_of(subject, plan, ());
     world.run_until(Instant(2_000_000_000));
-    let complaint = world.unexplained.as_ref().map(|halt| halt.reason.clone());
-    (complaint, world)
+    let halt_reason = world.unexplained_halt().map(|halt| halt.reason.clone());
+    (halt_reason, world)
 }
 
 #[test]
-fn clocks_keep_what_they_are_relied_on_for() {
-    for (subject, felt) in [(&USUAL, true), (&EXACT, false)] {
+fn clock_faults_stay_within_the_assumed_bounds() {
+    for (subject, has_effect) in [(&BOUNDED, true), (&EXACT, false)] {
         for seed in testing::many_seeds() {
             let later = seed % 300;
             let ppm = [-400_000, -700, 700, 400_000][seed as usize % 4];
             let by = [-3_000_000_000, 3_000_000_000][seed as usize / 4 % 2];
             let jump = Fault::ClockJump { who: Who::All, by };
-            let mut plan = close(&[
-                (200 + later, 500, drift(one(), ppm)),
+            let mut plan = low_latency_plan(&[
+                (200 + later, 500, drift(r1(), ppm)),
                 (300 + later, 300, Fault::Suspend(Who::Nodes(vec![Node(1)]))),
                 (900 + later, 0, jump),
                 (1000 + later, 400, drift(Who::All, -ppm)),
             ]);
             (plan.clocks[1].drift, plan.clocks[1].offset) = (-ppm, by);
             plan.seed = seed;
-            let (complaint, world) = lent(subject, plan);
-            assert_eq!(complaint, None, "seed {seed}");
+            let (halt_reason, world) = run_leases(subject, plan);
+            assert_eq!(halt_reason, None, "seed {seed}");
             assert!(world.delivered() > 200);
             for effect in [Effect::ClockDrift, Effect::ClockJump] {
                 let times = world.effects(effect);
-                assert_eq!(times > 0, felt, "{}, seed {seed}", effect.name());
+                assert_eq!(times > 0, has_effect, "{}, seed {seed}", effect.name());
             }
         }
     }
 }
 
 #[test]
-fn beyond_the_contract_clocks_keep_nothing_of_it() {
-    let jump = |by| Fault::ClockJump { who: one(), by };
+fn clock_faults_exceed_the_bounds_under_beyond_contract() {
+    let jump = |by| Fault::ClockJump { who: r1(), by };
     let clock = |drift, offset| Clock { drift, offset };
-    for (fault, clock, complaint) in [
-        (Some(drift(one(), 5_000)), None, TOO_SOON),
-        (Some(Fault::Suspend(one())), None, TOO_SOON),
-        (Some(jump(300_000_000)), None, TO_COME),
-        (None, Some(clock(5_000, 0)), TOO_SOON),
-        (None, Some(clock(0, 300_000_000)), TO_COME),
+    for (fault, clock, halt_reason) in [
+        (Some(drift(r1(), 5_000)), None, EARLY_EXPIRY),
+        (Some(Fault::Suspend(r1())), None, EARLY_EXPIRY),
+        (Some(jump(300_000_000)), None, FUTURE_TIMESTAMP),
+        (None, Some(clock(5_000, 0)), EARLY_EXPIRY),
+        (None, Some(clock(0, 300_000_000)), FUTURE_TIMESTAMP),
     ] {
         let faults: Vec<_> = fault.into_iter().map(|fault| (301, 300, fault)).collect();
-        let mut plan = close(&faults);
+        let mut plan = low_latency_plan(&faults);
         plan.clocks[0] = clock.unwrap_or_default();
-        assert_eq!(lent(&USUAL, plan.clone()).0, None, "{faults:?}");
+        assert_eq!(run_leases(&BOUNDED, plan.clone()).0, None, "{faults:?}");
         plan.network.beyond_contract = true;
-        let (seen, world) = lent(&USUAL, plan);
-        assert_eq!(seen.as_deref(), Some(complaint), "{faults:?}");
+        let (seen, world) = run_leases(&BOUNDED, plan);
+        assert_eq!(seen.as_deref(), Some(halt_reason), "{faults:?}");
         assert!(world.goes_beyond_contract());
     }
-}
-
-#[test]
-fn what_a_bound_leaves_nothing_of_is_not_asked_for() {
-    let jump = Fault::ClockJump {
-        who: one(),
-        by: 1000,
-    };
-    let mut plan = close(&[(100, 100, drift(one(), 1000)), (200, 0, jump)]);
-    let all = ["clock-drift", "clock-jump"];
-    assert_eq!(planned(&plan, Some(&USUAL), 0), all);
-    assert!(planned(&plan, Some(&EXACT), 0).is_empty());
-    plan.network.beyond_contract = true;
-    assert_eq!(planned(&plan, Some(&EXACT), 0), all);
-}
-
-#[test]
-fn whoever_relies_on_clocks_alone_can_go_beyond_that() {
-    let mut scenario = Library::standard(&names())
-        .and_then(|library| library.get("smoke/healthy-3"))
-        .unwrap_or_else(|error| panic!("{error}"));
-    scenario.network.beyond_contract = Some(Spanned::new(0..0, true));
-    assert_eq!(lacking(&USUAL, None, &scenario), None);
-    let why = lacking(&Synod, None, &scenario).unwrap_or_default();
-    assert!(why.contains("`synod` relies on nothing"), "{why}");
 }

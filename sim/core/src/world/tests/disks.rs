@@ -1,4 +1,4 @@
-//! What disks keep, as a replica sees it that relies on it.
+//! The disk guarantees that an engine assumes, tested with a replica that depends on them.
 
 use std::collections::VecDeque;
 
@@ -9,21 +9,22 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
 use super::*;
 use crate::ping::Silent;
 
-/// Bytes that it takes for atomic.
+/// The size in bytes of the writes that the replica assumes to be atomic.
 const PAGE: u32 = 4096;
 
-/// Counts in a page that it writes over, and gives each number a file first, of which it syncs nothing but
-/// the file. Stops when that is not enough.
+/// Keeps a counter in a page that it overwrites in place. Before each increment it creates a file
+/// for the new value, and syncs that file but never the directory. Halts on a torn page or a
+/// missing file.
 #[derive(Clone, Default)]
 struct Counter {
     number: u64,
-    asked: u64,
-    /// What is still to be done.
+    submitted: u64,
+    /// The operations that remain to be submitted.
     next: VecDeque<DiskOp>,
 }
 
 impl Counter {
-    fn hears(&mut self, result: Result<DiskOk, DiskError>) -> Result<(), &'static str> {
+    fn receive(&mut self, result: Result<DiskOk, DiskError>) -> Result<(), &'static str> {
         match result {
             Ok(DiskOk::Data(page)) => {
                 let (first, _) = page.split_first_chunk().ok_or("a short page")?;
@@ -32,16 +33,16 @@ impl Counter {
                 whole.then_some(()).ok_or("a torn page")
             }
             Ok(DiskOk::Names(names)) => {
-                let there = names.contains(&file_of(self.number));
-                there.then_some(()).ok_or("a lost name")
+                let exists = names.contains(&file_of(self.number));
+                exists.then_some(()).ok_or("a lost name")
             }
-            // The file was made before a death, and the number was not written.
+            // `Exists`: the file was created before a crash, and the counter was not written.
             Ok(_) | Err(DiskError::Exists) => Ok(()),
             Err(_) => Err("the disk fails"),
         }
     }
 
-    fn counts_on(&mut self) {
+    fn queue_increment(&mut self) {
         let old = file_of(self.number);
         self.number += 1;
         let new = file_of(self.number);
@@ -62,16 +63,16 @@ impl Counter {
 }
 
 fn page() -> FileName {
-    FileName::new("page").expect("a name")
+    FileName::new("page").expect("the name is valid")
 }
 
 fn file_of(number: u64) -> FileName {
-    FileName::joined("of-", &number.to_string()).expect("a name")
+    FileName::joined("of-", &number.to_string()).expect("the name is valid")
 }
 
 impl Process for Counter {
     fn step(&mut self, _: Now, input: Input<'_>, out: &mut Vec<Output>) {
-        let heard = match input {
+        let result = match input {
             Input::Boot { .. } => {
                 let (file, offset, length) = (page(), 0, PAGE);
                 let read = DiskOp::Read {
@@ -82,10 +83,10 @@ impl Process for Counter {
                 self.next.extend([read, DiskOp::List]);
                 Ok(())
             }
-            Input::Disk { result, .. } => self.hears(result),
+            Input::Disk { result, .. } => self.receive(result),
             _ => return,
         };
-        if let Err(reason) = heard {
+        if let Err(reason) = result {
             out.push(Output::Halt {
                 reason: reason.to_owned(),
                 damaged: false,
@@ -93,10 +94,10 @@ impl Process for Counter {
             return;
         }
         if self.next.is_empty() {
-            self.counts_on();
+            self.queue_increment();
         }
-        self.asked += 1;
-        let op = OpId(self.asked);
+        self.submitted += 1;
+        let op = OpId(self.submitted);
         let what = self.next.pop_front();
         out.extend(what.map(|what| Output::Disk { op, what }));
     }
@@ -110,9 +111,9 @@ impl Process for Counter {
     }
 }
 
-struct Counters;
+struct CounterSubject;
 
-impl Subject for Counters {
+impl Subject for CounterSubject {
     fn name(&self) -> &'static str {
         "counters"
     }
@@ -138,10 +139,10 @@ impl Subject for Counters {
     }
 }
 
-/// A replica that dies every 50 ms, and whose disk fails now and then.
-fn counted(seed: u64, beyond: bool) -> World<()> {
+/// Runs a replica that crashes every 50 ms and has occasional I/O errors.
+fn run_counter(seed: u64, beyond: bool) -> World<()> {
     let deaths = (1..20).map(|turn| {
-        let (who, boundary) = (one(), Boundary::Now);
+        let (who, boundary) = (r1(), Boundary::Now);
         let fault = if turn % 3 == 0 {
             Fault::Kill { who, boundary }
         } else {
@@ -153,33 +154,37 @@ fn counted(seed: u64, beyond: bool) -> World<()> {
         };
         (50 * turn, 10, fault)
     });
-    let (who, ppm) = (one(), 20_000);
+    let (who, ppm) = (r1(), 20_000);
     let syncs = Fault::SyncFailure { who, ppm };
-    let writes = Fault::WriteFailure { who: one(), ppm };
+    let writes = Fault::WriteFailure { who: r1(), ppm };
     let failures = [(300, 200, syncs), (600, 200, writes)];
     let mut plan = testing::with(&deaths.chain(failures).collect::<Vec<_>>());
     plan.nemesis.sort_by_key(|timed| timed.at);
     plan.cluster.replicas = 1;
     plan.seed = seed;
     plan.network.beyond_contract = beyond;
-    let mut world = testing::world_of(&Counters, plan, ());
+    let mut world = testing::world_of(&CounterSubject, plan, ());
     world.run_until(Instant(1_000_000_000));
     assert_eq!(world.goes_beyond_contract(), beyond);
     world
 }
 
-fn complaint(world: &World<()>) -> Option<&str> {
-    let halt = world.unexplained.as_ref();
+fn halt_reason(world: &World<()>) -> Option<&str> {
+    let halt = world.unexplained_halt();
     halt.map(|halt| halt.reason.as_str())
 }
 
 #[test]
-fn disks_keep_what_they_are_relied_on_for() {
+fn disk_faults_respect_atomic_pages_and_journaled_names() {
     let (mut sectors, mut names) = (0, 0);
     for seed in testing::many_seeds() {
-        let world = counted(seed, false);
-        assert_eq!(complaint(&world), None, "seed {seed}");
-        assert_eq!(world.effects(Effect::TornWrite), 0, "none is torn");
+        let world = run_counter(seed, false);
+        assert_eq!(halt_reason(&world), None, "seed {seed}");
+        assert_eq!(
+            world.effects(Effect::TornWrite),
+            0,
+            "atomic writes must not tear"
+        );
         sectors += world.effects(Effect::LostSectors);
         names += world.effects(Effect::LostNames);
     }
@@ -187,14 +192,14 @@ fn disks_keep_what_they_are_relied_on_for() {
 }
 
 #[test]
-fn beyond_the_contract_disks_keep_nothing_of_it() {
-    let worlds = (0..100).map(|seed| counted(seed, true));
-    let complaints: Vec<String> = worlds
-        .filter_map(|world| complaint(&world).map(str::to_owned))
+fn pages_tear_and_names_get_lost_under_beyond_contract() {
+    let worlds = (0..100).map(|seed| run_counter(seed, true));
+    let halt_reasons: Vec<String> = worlds
+        .filter_map(|world| halt_reason(&world).map(str::to_owned))
         .collect();
-    assert!(complaints.len() > 90, "{}", complaints.len());
+    assert!(halt_reasons.len() > 90, "{}", halt_reasons.len());
     for kind in ["a torn page", "a lost name"] {
-        let seen = complaints.iter().any(|one| one == kind);
-        assert!(seen, "{kind} is not among {complaints:?}");
+        let seen = halt_reasons.iter().any(|reason| reason == kind);
+        assert!(seen, "{kind} is not among {halt_reasons:?}");
     }
 }

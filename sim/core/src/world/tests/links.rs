@@ -1,4 +1,4 @@
-//! What links keep, as replicas see it that count what they send and what comes.
+//! The guarantees of FIFO and session links, tested with replicas that number their messages.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -22,31 +22,31 @@ use crate::world::tally::Effect;
 use crate::world::testing::{self, cut, storm};
 use crate::world::world::World;
 
-/// Says so much to everybody, by number, and stops when something comes that may not come.
+/// Sends numbered messages to all peers, and halts on any input that its links rule out.
 #[derive(Clone)]
 struct Counter {
     links: Links,
     node: Node,
     replicas: u8,
-    /// What tells this boot from others, where there are no sessions.
+    /// A random id of this boot. It takes the place of the session number on FIFO links.
     boot: u64,
     deadline: u64,
-    /// By peer, what is open: the name of it, what was sent in it and what came.
-    open: BTreeMap<Node, Open>,
-    /// The highest session that there was with each peer.
+    /// The open stream with each peer.
+    open: BTreeMap<Node, Stream>,
+    /// The highest session number so far with each peer.
     highest: BTreeMap<Node, u64>,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Open {
+struct Stream {
     session: u64,
     sent: u64,
-    /// From which boot of the peer, and the number that is expected next.
-    came: (u64, u64),
+    /// The peer's boot id or session number, and the next expected sequence number.
+    expected: (u64, u64),
 }
 
 impl Counter {
-    fn says(&mut self, out: &mut Vec<Output>) {
+    fn send(&mut self, out: &mut Vec<Output>) {
         for (to, open) in &mut self.open {
             let name = if self.links == Links::Sessions {
                 open.session
@@ -64,46 +64,51 @@ impl Counter {
         }
     }
 
-    fn hears(&mut self, from: Node, bytes: &[u8]) -> Result<(), &'static str> {
-        let (body, checksum) = bytes.split_last_chunk::<8>().ok_or("damage")?;
+    fn receive(&mut self, from: Node, bytes: &[u8]) -> Result<(), &'static str> {
+        let (body, checksum) = bytes.split_last_chunk::<8>().ok_or("corruption")?;
         if xxh3_64(body) != u64::from_le_bytes(*checksum) {
-            return Err("damage");
+            return Err("corruption");
         }
         let word = |at: usize| u64::from_le_bytes(body[at..at + 8].try_into().expect("8 bytes"));
         let (name, number) = (word(0), word(8));
-        let open = self.open.get_mut(&from).ok_or("nothing is open")?;
+        let open = self
+            .open
+            .get_mut(&from)
+            .ok_or("a message outside a session")?;
         if self.links == Links::Sessions {
             if name != open.session {
-                return Err("another session");
+                return Err("a message of another session");
             }
-            if number > open.came.1 {
+            if number > open.expected.1 {
                 return Err("a gap");
             }
         }
-        if (open.came.0 == name || self.links == Links::Sessions) && number < open.came.1 {
-            return Err("again or too late");
+        if (open.expected.0 == name || self.links == Links::Sessions) && number < open.expected.1 {
+            return Err("duplicate or reordered");
         }
-        open.came = (name, number + 1);
+        open.expected = (name, number + 1);
         Ok(())
     }
 
-    fn changes(&mut self, peer: Node, session: u64, begins: bool) -> Result<(), &'static str> {
+    fn on_session_change(
+        &mut self,
+        peer: Node,
+        session: u64,
+        begins: bool,
+    ) -> Result<(), &'static str> {
         if !begins {
-            let before = self
-                .open
-                .remove(&peer)
-                .ok_or("an end without a beginning")?;
+            let before = self.open.remove(&peer).ok_or("a close without an open")?;
             return (before.session == session)
                 .then_some(())
-                .ok_or("the end of another");
+                .ok_or("a close of another session");
         }
         let before = self.highest.insert(peer, session).unwrap_or(0);
-        let fresh = Open {
+        let fresh = Stream {
             session,
-            ..Open::default()
+            ..Stream::default()
         };
         if self.open.insert(peer, fresh).is_some() || session <= before {
-            return Err("a beginning that is none");
+            return Err("an open without a new session");
         }
         Ok(())
     }
@@ -111,24 +116,24 @@ impl Counter {
 
 impl Process for Counter {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
-        let came = match input {
+        let result = match input {
             Input::Boot { entropy } => {
                 let [a, b, c, d, e, f, g, h, ..] = entropy;
                 self.boot = u64::from_le_bytes([a, b, c, d, e, f, g, h]);
                 if self.links != Links::Sessions {
                     let me = self.node;
                     let others = (0..self.replicas).map(Node).filter(|node| *node != me);
-                    self.open = others.map(|node| (node, Open::default())).collect();
+                    self.open = others.map(|node| (node, Stream::default())).collect();
                 }
                 out.push(Output::Ready);
                 Ok(())
             }
-            Input::Message { from, bytes } => self.hears(from, bytes),
-            Input::Connected { peer, session } => self.changes(peer, session, true),
-            Input::Disconnected { peer, session } => self.changes(peer, session, false),
+            Input::Message { from, bytes } => self.receive(from, bytes),
+            Input::Connected { peer, session } => self.on_session_change(peer, session, true),
+            Input::Disconnected { peer, session } => self.on_session_change(peer, session, false),
             _ => Ok(()),
         };
-        if let Err(reason) = came {
+        if let Err(reason) = result {
             out.push(Output::Halt {
                 reason: reason.to_owned(),
                 damaged: false,
@@ -136,7 +141,7 @@ impl Process for Counter {
             return;
         }
         if now.mono >= self.deadline {
-            self.says(out);
+            self.send(out);
             self.deadline = now.mono + 5_000_000;
         }
     }
@@ -150,9 +155,9 @@ impl Process for Counter {
     }
 }
 
-struct Counters(Links);
+struct CounterSubject(Links);
 
-impl Subject for Counters {
+impl Subject for CounterSubject {
     fn name(&self) -> &'static str {
         "counters"
     }
@@ -182,10 +187,10 @@ impl Subject for Counters {
     }
 }
 
-static FIFO: Counters = Counters(Links::Fifo);
-static SESSIONS: Counters = Counters(Links::Sessions);
+static FIFO: CounterSubject = CounterSubject(Links::Fifo);
+static SESSIONS: CounterSubject = CounterSubject(Links::Sessions);
 
-/// A storm with partitions that heal and faults at messages of all kinds.
+/// Returns a plan with crashes, partitions and every kind of targeted message fault.
 fn plan(seed: u64, beyond: bool) -> Plan {
     let mut plan = storm(seed);
     plan.network.beyond_contract = beyond;
@@ -203,7 +208,7 @@ fn plan(seed: u64, beyond: bool) -> Plan {
         MessageFault::Delay(Span::from_millis(100)),
         MessageFault::HoldBack(Until::End),
     ];
-    let aimed = faults.into_iter().zip(1..).map(|(fault, place)| {
+    let targeted = faults.into_iter().zip(1..).map(|(fault, place)| {
         let aim = Aim {
             from: Who::All,
             to: Who::Nodes(vec![Node(place % 3)]),
@@ -213,7 +218,7 @@ fn plan(seed: u64, beyond: bool) -> Plan {
         (u64::from(place) * 300, 250, Fault::Messages { aim, fault })
     });
     let cuts = [(400, 30, cut(Cut::Ring)), (2000, 600, cut(Cut::IsolateOne))];
-    for ((at, hold, fault), number) in aimed.chain(cuts).zip(100..) {
+    for ((at, hold, fault), number) in targeted.chain(cuts).zip(100..) {
         plan.nemesis.push(Timed {
             number: FaultNumber(number),
             at: Instant(0) + Span::from_millis(at),
@@ -225,70 +230,72 @@ fn plan(seed: u64, beyond: bool) -> Plan {
     plan
 }
 
-/// A world of counters.
-fn counting<O: Observer>(
-    subject: &'static Counters,
+fn counter_world<O: Observer>(
+    subject: &'static CounterSubject,
     plan: Plan,
     seed: u64,
     observer: O,
 ) -> World<O> {
     let setup = testing::setup(&plan, ProbeLevel::Nothing);
-    let oracle = Box::new(Seeded::new(seed));
-    World::new(Arc::new(plan), subject, setup, oracle, observer)
+    let choices = Box::new(Seeded::new(seed));
+    World::new(Arc::new(plan), subject, setup, choices, observer)
 }
 
-/// What came of a run: what a replica complained of, the highest session, and messages that came.
-fn complaint_of(subject: &'static Counters, seed: u64, beyond: bool) -> (Option<String>, u64, u64) {
-    let mut world = counting(subject, plan(seed, beyond), seed, ());
+/// Runs one seed. Returns the reason of the first halt, the highest session number, and the number
+/// of delivered messages.
+fn run_seed(
+    subject: &'static CounterSubject,
+    seed: u64,
+    beyond: bool,
+) -> (Option<String>, u64, u64) {
+    let mut world = counter_world(subject, plan(seed, beyond), seed, ());
     world.run_until(Instant(0) + Span::from_secs(3));
-    let highest = world.sessions.as_ref().map_or(0, |sessions| {
-        let numbers = sessions.pairs.iter().map(|pair| pair.number);
-        numbers.max().unwrap_or(0)
-    });
+    let sessions = world.sim().network.sessions.as_ref();
+    let highest = sessions.map_or(0, |sessions| sessions.highest_number());
     if !beyond && subject.0 == Links::Sessions {
         world.run_until(Instant(0) + Span::from_secs(4));
-        let behind = world.network.behind();
-        assert!(behind < 100, "{behind} messages have not come");
+        let behind = world.sim().network.behind();
+        assert!(behind < 100, "{behind} messages are undelivered");
     }
-    let complaint = world.unexplained.as_ref().map(|halt| halt.reason.clone());
-    (complaint, highest, world.delivered())
+    let halt_reason = world.unexplained_halt().map(|halt| halt.reason.clone());
+    (halt_reason, highest, world.delivered())
 }
 
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, ..ProptestConfig::default() })]
 
-    /// `PROPTEST_CASES=10000` asks for more.
+    /// Set `PROPTEST_CASES=10000` for more cases.
     #[test]
-    fn links_keep_what_they_are_relied_on_for(seed: u64) {
-        let (complaint, highest, came) = complaint_of(&SESSIONS, seed, false);
-        prop_assert_eq!(complaint, None);
-        prop_assert!(came > 1000 && highest >= 2, "{came} came, session {highest}");
-        let (complaint, _, came) = complaint_of(&FIFO, seed, false);
-        prop_assert_eq!(complaint, None);
-        prop_assert!(came > 1000, "{came} came");
+    fn network_faults_respect_fifo_and_session_guarantees(seed: u64) {
+        let (halt_reason, highest, delivered) = run_seed(&SESSIONS, seed, false);
+        prop_assert_eq!(halt_reason, None);
+        prop_assert!(delivered > 1000 && highest >= 2, "{delivered} messages, {highest} sessions");
+        let (halt_reason, _, delivered) = run_seed(&FIFO, seed, false);
+        prop_assert_eq!(halt_reason, None);
+        prop_assert!(delivered > 1000, "{delivered} messages");
     }
 }
 
 #[test]
-fn beyond_the_contract_all_of_it_is_broken_soon() {
+fn link_guarantees_break_under_beyond_contract() {
     for (subject, kinds) in [
-        (&FIFO, &["damage", "again or too late"][..]),
-        // What comes too late is missed before it comes.
-        (&SESSIONS, &["damage", "a gap"]),
+        (&FIFO, &["corruption", "duplicate or reordered"][..]),
+        // In a session, a reordered message shows up as a gap first.
+        (&SESSIONS, &["corruption", "a gap"]),
     ] {
-        let complaints: Vec<String> = (0..100)
-            .filter_map(|seed| complaint_of(subject, seed, true).0)
+        let halt_reasons: Vec<String> = (0..100)
+            .filter_map(|seed| run_seed(subject, seed, true).0)
             .collect();
-        assert!(complaints.len() > 90, "{}", complaints.len());
+        assert!(halt_reasons.len() > 90, "{}", halt_reasons.len());
         for kind in kinds {
-            let seen = complaints.iter().any(|one| one == kind);
-            assert!(seen, "{kind} is not among {complaints:?}");
+            let seen = halt_reasons.iter().any(|reason| reason == kind);
+            assert!(seen, "{kind} is not among {halt_reasons:?}");
         }
     }
 }
 
 #[test]
-fn what_is_aimed_ends_a_session_whatever_the_weather_does() {
+fn targeted_fault_breaks_a_session_despite_background_loss() {
     for (fault, effect) in [
         (MessageFault::Lose(1_000_000), Effect::Lose),
         (MessageFault::Corrupt(1_000_000), Effect::Corrupt),
@@ -301,21 +308,21 @@ fn what_is_aimed_ends_a_session_whatever_the_weather_does() {
         };
         let mut plan = testing::with(&[(100, 500, Fault::Messages { aim, fault })]);
         plan.network.loss = 1_000_000;
-        let mut world = counting(&SESSIONS, plan, 1, ());
+        let mut world = counter_world(&SESSIONS, plan, 1, ());
         world.run_until(Instant(0) + Span::from_secs(1));
         let (mut effects, _) = world.counters();
         assert!(effects.any(|(seen, count)| seen == effect && count == 1));
     }
 }
 
-/// Counts what comes from r1 while it is dead.
+/// Counts the messages of r1 that are delivered while r1 is down.
 #[derive(Clone, Default)]
-struct LastWords {
+struct PostCrashDeliveries {
     dead: bool,
-    heard: usize,
+    delivered: usize,
 }
 
-impl Observer for LastWords {
+impl Observer for PostCrashDeliveries {
     fn on(&mut self, _: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         match event {
             Event::Killed(Node(0)) => self.dead = true,
@@ -324,7 +331,7 @@ impl Observer for LastWords {
                 from: Endpoint::Node(Node(0)),
                 to: Endpoint::Node(_),
                 ..
-            } if self.dead => self.heard += 1,
+            } if self.dead => self.delivered += 1,
             _ => {}
         }
         ControlFlow::Continue(())
@@ -332,17 +339,17 @@ impl Observer for LastWords {
 }
 
 #[test]
-fn what_a_replica_said_last_is_heard_after_its_death() {
-    let heard = (0..20).map(|seed| {
+fn messages_sent_before_a_kill_still_arrive() {
+    let delivered = (0..20).map(|seed| {
         let kill = Fault::Kill {
             who: Who::Nodes(vec![Node(0)]),
             boundary: Boundary::Now,
         };
         let plan = testing::with(&[(601 + seed, 300, kill)]);
-        let mut world = counting(&SESSIONS, plan, seed, LastWords::default());
+        let mut world = counter_world(&SESSIONS, plan, seed, PostCrashDeliveries::default());
         world.run_until(Instant(0) + Span::from_secs(1));
-        assert!(world.unexplained.is_none(), "{:?}", world.unexplained);
-        world.observer().heard
+        assert_eq!(world.unexplained_halt(), None);
+        world.observer().delivered
     });
-    assert!(heard.sum::<usize>() > 0);
+    assert!(delivered.sum::<usize>() > 0);
 }

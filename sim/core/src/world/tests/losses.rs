@@ -1,12 +1,12 @@
-//! What a power loss takes is told, in forks as well.
+//! The trace describes the data that a power loss destroys, in audit forks too.
 
 use super::*;
 
-/// What disks have lost, and whose.
+/// Records each effect on stored data, with its replica and its description.
 #[derive(Clone, Default)]
-struct Harm(Vec<String>);
+struct StorageEffects(Vec<String>);
 
-impl Observer for Harm {
+impl Observer for StorageEffects {
     fn on(&mut self, _: Stamp, event: &Event<'_>) -> ControlFlow<()> {
         if let Event::Effect {
             node,
@@ -21,20 +21,20 @@ impl Observer for Harm {
 }
 
 #[test]
-fn a_fork_without_power_says_which_sectors_each_disk_has_lost() {
+fn outage_fork_traces_the_lost_sectors() {
     let mut plan = testing::plan(3);
     plan.disk.sync = Distribution::Constant(Span::from_millis(40));
     let mut world = world(plan, ());
     let all: Vec<Node> = (0..3).map(Node).collect();
-    let told: Vec<String> = (500..700)
+    let lines: Vec<String> = (500..700)
         .step_by(10)
         .flat_map(|ms| {
             world.run_until(Instant(ms * 1_000_000));
-            let fork = world.without_power(&all, Harm::default());
+            let fork = world.without_power(&all, StorageEffects::default());
             fork.observer().0.clone()
         })
         .collect();
-    let names_it =
+    let names_sectors =
         |line: &String| line.starts_with("lost-sectors at r") && line.ends_with(" of data");
-    assert!(told.iter().any(names_it), "{told:?}");
+    assert!(lines.iter().any(names_sectors), "{lines:?}");
 }

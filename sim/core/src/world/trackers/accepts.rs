@@ -1,36 +1,35 @@
-//! Who holds the newest votes, by what replicas told each other: whom a fault hits that knows what
-//! is precious.
+//! Tracks which replicas have accepted the newest values, so that faults can target them.
 //!
-//! The proposer of a slot counts as a voter, though it tells nobody. Nothing is believed of what a
-//! replica says of itself otherwise: the messages are read as they are sent, by the subject's
-//! reader.
+//! The tracker decodes messages as they are sent, with the adapter's reader. The proposer of a
+//! ballot counts as an acceptor, although it sends no accept message.
 
+use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Claim, Reader};
 
-/// So many slots are remembered, the newest.
+/// The number of (slot, ballot) pairs that are kept. The lowest are forgotten first.
 const SLOTS: usize = 64;
 
-/// Votes for one slot at one ballot.
+/// The accepts for one slot at one ballot.
 #[derive(Clone, Copy, Debug)]
 struct Cast {
     slot: u64,
-    ballot: (u64, u8),
-    /// By node, a bit each.
+    ballot: BallotPair,
+    /// A bit for each replica that has accepted.
     voters: u16,
 }
 
-/// The newest votes.
+/// The accepts in the newest slots.
 #[derive(Clone)]
 pub(crate) struct Votes {
     reader: Option<&'static dyn Reader>,
     replicas: u8,
-    /// In order of slot and ballot.
+    /// Sorted by slot and ballot.
     casts: Vec<Cast>,
 }
 
 impl Votes {
-    /// Among so many replicas; without a reader nothing is known.
+    /// Creates an empty tracker. Without a `reader`, it stays empty.
     pub const fn new(replicas: u8, reader: Option<&'static dyn Reader>) -> Self {
         Self {
             reader,
@@ -39,7 +38,7 @@ impl Votes {
         }
     }
 
-    /// A node sends a message to another.
+    /// Records the accepts in a message that `node` sends.
     pub fn sent(&mut self, node: Node, bytes: &[u8]) {
         let Some(reader) = self.reader else { return };
         if let Claim::Votes(ballot, slots) = reader.claim(bytes) {
@@ -49,8 +48,7 @@ impl Votes {
         }
     }
 
-    /// Whether a message, if this node sends it now, brings a vote with which those for a slot are a
-    /// quorum.
+    /// Returns whether a message that `node` is about to send completes a quorum for some slot.
     pub fn completes(&self, node: Node, bytes: &[u8]) -> bool {
         let claim = self.reader.map(|reader| reader.claim(bytes));
         let Some(Claim::Votes(ballot, slots)) = claim else {
@@ -60,8 +58,8 @@ impl Votes {
         slots.iter().any(completes)
     }
 
-    /// Of votes that may be forgotten nothing is said.
-    fn is_last_of_quorum(&self, node: Node, slot: u64, ballot: (u64, u8)) -> bool {
+    /// Returns whether this accept would complete a quorum. False if the slot may be forgotten.
+    fn is_last_of_quorum(&self, node: Node, slot: u64, ballot: BallotPair) -> bool {
         let cast = self
             .casts
             .binary_search_by_key(&(slot, ballot), |cast| (cast.slot, cast.ballot));
@@ -78,7 +76,7 @@ impl Votes {
         voters.count_ones() > self.replicas as u32 / 2
     }
 
-    fn cast(&mut self, node: Node, slot: u64, ballot: (u64, u8)) {
+    fn cast(&mut self, node: Node, slot: u64, ballot: BallotPair) {
         let voters = 1 << node.0 | 1 << ballot.1;
         match self
             .casts
@@ -99,24 +97,36 @@ impl Votes {
         }
     }
 
-    /// The newest slot that the node voted for, of those that are remembered; 0 when there is none.
+    /// Returns the newest tracked slot in which `node` has accepted a value, or 0.
     pub fn newest_of(&self, node: Node) -> u64 {
-        let voted = |cast: &&Cast| cast.voters >> node.0 & 1 == 1;
-        self.casts.iter().rfind(voted).map_or(0, |cast| cast.slot)
+        let has_accepted = |cast: &&Cast| cast.voters >> node.0 & 1 == 1;
+        self.casts
+            .iter()
+            .rfind(has_accepted)
+            .map_or(0, |cast| cast.slot)
     }
 
-    /// Those of these nodes that acknowledged the newest votes of a quorum, the proposer not among
-    /// them; or those that did not. Nobody, as long as no quorum voted.
-    pub fn of_newest(&self, among: &[Node], acknowledged: bool) -> Vec<Node> {
-        let chosen = |cast: &&Cast| self.is_quorum(cast.voters);
-        let Some(newest) = self.casts.iter().rfind(chosen) else {
+    /// Returns the replicas of `among` that accepted the newest committed value, except its proposer.
+    pub fn acknowledgers(&self, among: &[Node]) -> Vec<Node> {
+        self.of_newest(among, true)
+    }
+
+    /// Returns the replicas of `among` that have not accepted the newest committed value.
+    pub fn laggards(&self, among: &[Node]) -> Vec<Node> {
+        self.of_newest(among, false)
+    }
+
+    /// Filters `among` by the newest accepts that form a quorum. Empty if there is no quorum yet.
+    fn of_newest(&self, among: &[Node], accepted: bool) -> Vec<Node> {
+        let is_committed = |accepts: &&Cast| self.is_quorum(accepts.voters);
+        let Some(newest) = self.casts.iter().rfind(is_committed) else {
             return Vec::new();
         };
-        let meant = |node: &Node| {
-            let voted = newest.voters >> node.0 & 1 == 1;
-            node.0 < self.replicas && node.0 != newest.ballot.1 && voted == acknowledged
+        let matches = |node: &Node| {
+            let has_accepted = newest.voters >> node.0 & 1 == 1;
+            node.0 < self.replicas && node.0 != newest.ballot.1 && has_accepted == accepted
         };
-        among.iter().copied().filter(meant).collect()
+        among.iter().copied().filter(matches).collect()
     }
 }
 
@@ -125,54 +135,62 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_newest_votes_of_a_quorum_count_and_their_proposer_does_not() {
+    fn roles_follow_the_newest_quorum_and_exclude_its_proposer() {
         let all: Vec<Node> = (0..5).map(Node).collect();
-        let mut votes = Votes::new(5, None);
+        let mut tracker = Votes::new(5, None);
         let nodes = |of: &[u8]| of.iter().copied().map(Node).collect::<Vec<_>>();
-        votes.cast(Node(1), 7, (1, 0));
-        assert_eq!(votes.of_newest(&all, true), []);
-        assert_eq!(votes.of_newest(&all, false), []);
-        votes.cast(Node(3), 7, (1, 0));
-        assert_eq!(votes.of_newest(&all, true), nodes(&[1, 3]));
-        assert_eq!(votes.of_newest(&all, false), nodes(&[2, 4]));
-        // A newer slot counts when a quorum voted there, at one ballot.
-        votes.cast(Node(2), 9, (1, 0));
-        votes.cast(Node(4), 9, (2, 3));
-        assert_eq!(votes.of_newest(&all, true), nodes(&[1, 3]));
-        votes.cast(Node(2), 9, (2, 3));
-        assert_eq!(votes.of_newest(&all, true), nodes(&[2, 4]));
-        assert_eq!(votes.of_newest(&nodes(&[1, 2]), true), nodes(&[2]));
-        assert_eq!(votes.of_newest(&nodes(&[1, 2, 8]), false), nodes(&[1]));
+        tracker.cast(Node(1), 7, (1, 0));
+        assert_eq!(tracker.of_newest(&all, true), []);
+        assert_eq!(tracker.of_newest(&all, false), []);
+        tracker.cast(Node(3), 7, (1, 0));
+        assert_eq!(tracker.of_newest(&all, true), nodes(&[1, 3]));
+        assert_eq!(tracker.of_newest(&all, false), nodes(&[2, 4]));
+        // A newer slot counts only once a quorum has accepted there at a single ballot.
+        tracker.cast(Node(2), 9, (1, 0));
+        tracker.cast(Node(4), 9, (2, 3));
+        assert_eq!(tracker.of_newest(&all, true), nodes(&[1, 3]));
+        tracker.cast(Node(2), 9, (2, 3));
+        assert_eq!(tracker.of_newest(&all, true), nodes(&[2, 4]));
+        assert_eq!(tracker.of_newest(&nodes(&[1, 2]), true), nodes(&[2]));
+        assert_eq!(tracker.of_newest(&nodes(&[1, 2, 8]), false), nodes(&[1]));
     }
 
     #[test]
-    fn the_vote_that_makes_a_quorum_is_known_before_it_is_cast() {
-        let mut votes = Votes::new(5, None);
+    fn accept_that_completes_a_quorum_is_detected_before_it_is_sent() {
+        let mut tracker = Votes::new(5, None);
         let ballot = (1, 0);
-        assert!(!votes.is_last_of_quorum(Node(1), 7, ballot));
-        votes.cast(Node(1), 7, ballot);
-        let completes =
-            |votes: &Votes| [0, 1, 2, 3].map(|node| votes.is_last_of_quorum(Node(node), 7, ballot));
-        assert_eq!(completes(&votes), [false, false, true, true]);
+        assert!(!tracker.is_last_of_quorum(Node(1), 7, ballot));
+        tracker.cast(Node(1), 7, ballot);
+        let completes = |tracker: &Votes| {
+            [0, 1, 2, 3].map(|node| tracker.is_last_of_quorum(Node(node), 7, ballot))
+        };
+        assert_eq!(completes(&tracker), [false, false, true, true]);
         assert!(
-            !votes.is_last_of_quorum(Node(2), 7, (2, 3)),
-            "at one ballot"
+            !tracker.is_last_of_quorum(Node(2), 7, (2, 3)),
+            "accepts at different ballots do not add up"
         );
-        votes.cast(Node(2), 7, ballot);
-        assert_eq!(completes(&votes), [false; 4], "there is a quorum");
+        tracker.cast(Node(2), 7, ballot);
+        assert_eq!(
+            completes(&tracker),
+            [false; 4],
+            "the quorum is already complete"
+        );
         let mut three = Votes::new(3, None);
         assert!(three.is_last_of_quorum(Node(1), 0, ballot));
         (1..=SLOTS as u64).for_each(|slot| three.cast(Node(1), slot, ballot));
-        assert!(!three.is_last_of_quorum(Node(1), 0, ballot), "forgotten");
+        assert!(
+            !three.is_last_of_quorum(Node(1), 0, ballot),
+            "slot 0 is no longer tracked"
+        );
     }
 
     #[test]
     fn old_slots_are_forgotten() {
-        let mut votes = Votes::new(3, None);
+        let mut tracker = Votes::new(3, None);
         for slot in 0..1_000 {
-            votes.cast(Node(1), slot, (1, 0));
+            tracker.cast(Node(1), slot, (1, 0));
         }
-        assert_eq!(votes.casts.len(), SLOTS);
-        assert_eq!(votes.casts.last().map(|cast| cast.slot), Some(999));
+        assert_eq!(tracker.casts.len(), SLOTS);
+        assert_eq!(tracker.casts.last().map(|cast| cast.slot), Some(999));
     }
 }

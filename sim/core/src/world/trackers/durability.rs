@@ -1,51 +1,59 @@
-//! Who durably holds what is chosen: what a fault goes by that is after the last copy, and a step
-//! that waits until somebody lags.
+//! Tracks which replicas have each committed value on disk.
 //!
-//! It is read off the media sync by sync, by the subject's reader, and nothing is believed of what a
-//! replica says. So it does not depend on how closely a run is watched. Damage is not looked at here:
-//! whoever asks for the last holder says whose copies are lost, which the ledger knows.
+//! The `last-holder` role, `lag` expectations and targeted audits use this state. The adapter's
+//! reader decodes it from the sectors of each fsync, and the engine's own reports are not used.
+//! Corruption is not tracked here: callers pass in the replicas that have lost data.
 
 use std::collections::BTreeMap;
 
+use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::process::{Durable, MediaReader, Reader};
 use synod_port::files::FileName;
 
-/// Votes for one value at one ballot.
+/// The durable accepts for one value at one ballot.
 #[derive(Clone, Copy, Debug)]
 struct Cast {
-    ballot: (u64, u8),
+    ballot: BallotPair,
     value: u64,
-    /// By node, a bit each.
+    /// A bit for each replica that has accepted.
     voters: u16,
 }
 
-/// What is on the media for one slot.
+/// The durable copies of a value that replicas have learned from a peer as committed.
+#[derive(Clone, Copy, Debug)]
+struct LearnedCopies {
+    value: u64,
+    /// A bit for each replica that has a copy.
+    replicas: u16,
+}
+
+/// The durable records of one slot.
 #[derive(Clone, Default, Debug)]
 struct Held {
     casts: Vec<Cast>,
-    /// By value, who has it from others, who said that it is chosen.
-    learned: Vec<(u64, u16)>,
-    /// Whose disk is lost since, with this.
+    learned: Vec<LearnedCopies>,
+    /// A bit for each replica that has lost its disk and not written this slot since.
     lost: u16,
 }
 
-/// Who holds what.
+/// The durable records of all replicas.
 #[derive(Clone)]
 pub(crate) struct Holders {
+    /// The decoder of each replica's disk.
     media: Vec<Box<dyn MediaReader>>,
-    /// From `held_below` on.
+    /// The slots from `held_below` on.
     slots: BTreeMap<u64, Held>,
-    /// Everybody holds what is chosen in each slot below.
+    /// Every replica has stored the committed value of each slot below this one.
     held_below: u64,
-    /// By node, the slots below which are in its snapshots.
+    /// For each replica, the slot below which its snapshots cover everything.
     saved: Vec<u64>,
-    /// By node, the slots below which everybody held something as its disk was lost.
+    /// For each replica, the value of `held_below` when it last lost its disk.
     lost_below: Vec<u64>,
 }
 
 impl Holders {
-    /// Among so many replicas; none when the reader shows no media.
+    /// Creates an empty tracker, or returns `None` if `reader` cannot decode disks.
     pub fn new(replicas: u8, reader: &dyn Reader) -> Option<Self> {
         let media: Option<Vec<_>> = (0..replicas).map(|_| reader.media()).collect();
         Some(Self {
@@ -57,12 +65,12 @@ impl Holders {
         })
     }
 
-    /// Sectors of the node's file have become durable.
+    /// Records that `sectors` of `file` have become durable at `node`.
     pub fn synced(&mut self, node: Node, file: FileName, sectors: &[(u32, &[u8])]) {
         self.read(node, |media, found| media.synced(file, sectors, found));
     }
 
-    /// The node's disk durably holds these names.
+    /// Records that the durable file names of `node` are now exactly `names`.
     pub fn named(&mut self, node: Node, names: &[FileName]) {
         self.read(node, |media, found| media.named(names, found));
     }
@@ -71,12 +79,11 @@ impl Holders {
         self.read(node, |media, _| media.power_lost());
     }
 
-    /// The node starts.
     pub fn booted(&mut self, node: Node) {
         self.read(node, |media, _| media.booted());
     }
 
-    /// The node's disk is lost. What is chosen stays so.
+    /// Records that `node` has lost its disk. Committed slots stay committed.
     pub fn lost(&mut self, node: Node) {
         let bit = 1 << node.0;
         self.slots.values_mut().for_each(|held| held.lost |= bit);
@@ -84,6 +91,7 @@ impl Holders {
         self.lost_below[usize::from(node.0)] = self.held_below;
     }
 
+    /// Runs `reading` on the decoder of `node`, and adds the records that it finds.
     fn read(&mut self, node: Node, reading: impl FnOnce(&mut dyn MediaReader, &mut Vec<Durable>)) {
         let Some(media) = self.media.get_mut(usize::from(node.0)) else {
             return;
@@ -95,6 +103,7 @@ impl Holders {
         }
     }
 
+    /// Adds a durable record of `node`, and drops the slots that all replicas now have.
     fn holds(&mut self, node: Node, durable: &Durable) {
         let bit = 1 << node.0;
         match *durable {
@@ -120,9 +129,12 @@ impl Holders {
                 let held = self.slots.entry(slot).or_default();
                 held.lost &= !bit;
                 let learned = &mut held.learned;
-                match learned.iter_mut().find(|(other, _)| *other == value) {
-                    Some((_, nodes)) => *nodes |= bit,
-                    None => learned.push((value, bit)),
+                match learned.iter_mut().find(|copies| copies.value == value) {
+                    Some(copies) => copies.replicas |= bit,
+                    None => learned.push(LearnedCopies {
+                        value,
+                        replicas: bit,
+                    }),
                 }
             }
             Durable::Snapshot { below } => {
@@ -131,16 +143,16 @@ impl Holders {
             }
             Durable::Promise(_) | Durable::Vote { .. } | Durable::Learned { .. } => return,
         }
-        let everybody = self.everybody();
+        let all = self.everybody();
         while let Some(first) = self.slots.get(&self.held_below)
-            && self.of(self.held_below, first) == Some(everybody)
+            && self.of(self.held_below, first) == Some(all)
         {
             self.slots.remove(&self.held_below);
             self.held_below += 1;
         }
     }
 
-    /// Whether a quorum holds votes for one value in the slot, or somebody a snapshot of it.
+    /// Returns whether a quorum has durably accepted one value in `slot`, or a snapshot covers it.
     pub fn is_chosen(&self, slot: u64) -> bool {
         let holds = |held| self.of(slot, held).is_some();
         slot < self.held_below
@@ -148,16 +160,17 @@ impl Holders {
             || self.slots.get(&slot).is_some_and(holds)
     }
 
-    /// Who holds what is chosen in a slot, a bit each; none when nothing is.
+    /// Returns a bit for each replica that has the committed value of `slot` on disk, or `None` if
+    /// the slot is not committed.
     fn of(&self, slot: u64, held: &Held) -> Option<u16> {
         let quorum = |cast: &&Cast| cast.voters.count_ones() as usize > self.media.len() / 2;
         let chosen = held.casts.iter().find(quorum)?.value;
         let voters = held.casts.iter().filter(|cast| cast.value == chosen);
         let voters = voters.fold(0, |nodes, cast| nodes | cast.voters);
-        let learned = held.learned.iter().find(|(value, _)| *value == chosen);
+        let learned = held.learned.iter().find(|copies| copies.value == chosen);
         let saved = (0..).zip(&self.saved).filter(|(_, below)| **below > slot);
         let saved = saved.fold(0, |nodes, (node, _)| nodes | 1 << node);
-        let logged = voters | learned.map_or(0, |(_, nodes)| *nodes);
+        let logged = voters | learned.map_or(0, |copies| copies.replicas);
         Some(saved | logged & !held.lost)
     }
 
@@ -165,7 +178,7 @@ impl Holders {
         (1 << self.media.len()) - 1
     }
 
-    /// In how many slots something is chosen that the node does not hold.
+    /// Returns the number of committed slots that `node` does not have on disk.
     pub fn lag(&self, node: Node) -> u64 {
         let slots = self.slots.iter();
         let chosen = slots.filter_map(|(slot, held)| self.of(*slot, held));
@@ -174,17 +187,17 @@ impl Holders {
         lacks + self.lost_below[node].saturating_sub(self.saved[node])
     }
 
-    /// The only one that still holds what is chosen in the newest slot of which that can be said,
-    /// when these have lost what they held.
+    /// Finds the newest committed slot that has exactly one intact copy, and returns the replica
+    /// with that copy. `lost` tells which replicas have lost data.
     pub fn last(&self, lost: impl Fn(Node) -> bool) -> Option<Node> {
         let nodes = (0..self.media.len() as u8).map(Node);
-        let sound = nodes.filter(|node| !lost(*node));
-        let sound = sound.fold(0, |nodes, node| nodes | 1 << node.0);
+        let intact = nodes.filter(|node| !lost(*node));
+        let intact = intact.fold(0, |nodes, node| nodes | 1 << node.0);
         let all = (self.held_below > 0).then(|| self.everybody());
         let newest_first = self.slots.iter().rev();
         let newest_first = newest_first.filter_map(|(slot, held)| self.of(*slot, held));
-        let mut left = newest_first.chain(all).map(|holders| holders & sound);
-        let last: u16 = left.find(|left| left.count_ones() == 1)?;
+        let mut copies = newest_first.chain(all).map(|holders| holders & intact);
+        let last: u16 = copies.find(|copies| copies.count_ones() == 1)?;
         u8::try_from(last.trailing_zeros()).ok().map(Node)
     }
 }
@@ -196,92 +209,93 @@ mod tests {
     use synod_builtin::paxos::Synod;
 
     fn three() -> Holders {
-        Holders::new(3, Synod.reader().expect("it offers one")).expect("it shows media")
+        let reader = Synod.reader().expect("the engine has a reader");
+        Holders::new(3, reader).expect("the reader decodes disks")
     }
 
-    fn vote(holders: &mut Holders, node: u8, slot: u64, ballot: u64, value: u64) {
-        let vote = Durable::Vote {
+    fn accept(tracker: &mut Holders, node: u8, slot: u64, ballot: u64, value: u64) {
+        let accept = Durable::Vote {
             slot,
             ballot: (ballot, 0),
             value,
         };
-        holders.holds(Node(node), &vote);
+        tracker.holds(Node(node), &accept);
     }
 
-    fn learn(holders: &mut Holders, node: u8, slot: u64, value: u64) {
-        holders.holds(Node(node), &Durable::Learned { slot, value });
+    fn learn(tracker: &mut Holders, node: u8, slot: u64, value: u64) {
+        tracker.holds(Node(node), &Durable::Learned { slot, value });
     }
 
-    fn lags(holders: &Holders) -> [u64; 3] {
-        [0, 1, 2].map(|node| holders.lag(Node(node)))
-    }
-
-    #[test]
-    fn who_holds_nothing_of_what_is_chosen_lags_until_it_learns() {
-        let mut holders = three();
-        for slot in 0..5 {
-            vote(&mut holders, 0, slot, 1, 7);
-        }
-        assert_eq!(lags(&holders), [0, 0, 0], "nothing is chosen");
-        for slot in 0..5 {
-            vote(&mut holders, 1, slot, 1, 7);
-        }
-        assert_eq!(lags(&holders), [0, 0, 5]);
-        // Another value, and one that a minority voted for, do not count.
-        vote(&mut holders, 2, 4, 0, 8);
-        learn(&mut holders, 2, 3, 8);
-        assert_eq!(lags(&holders), [0, 0, 5]);
-        learn(&mut holders, 2, 0, 7);
-        vote(&mut holders, 2, 2, 1, 7);
-        assert_eq!(lags(&holders), [0, 0, 3]);
-        assert_eq!((holders.held_below, holders.slots.len()), (1, 4));
-        // A late vote for what everybody holds makes nothing of it.
-        vote(&mut holders, 0, 0, 2, 7);
-        vote(&mut holders, 1, 0, 2, 7);
-        assert_eq!(lags(&holders), [0, 0, 3]);
+    fn lags(tracker: &Holders) -> [u64; 3] {
+        [0, 1, 2].map(|node| tracker.lag(Node(node)))
     }
 
     #[test]
-    fn who_lost_its_disk_lacks_all_until_it_has_a_snapshot() {
-        let mut holders = three();
+    fn replica_lags_until_it_stores_the_committed_values() {
+        let mut tracker = three();
         for slot in 0..5 {
-            (0..3).for_each(|node| vote(&mut holders, node, slot, 1, 7));
+            accept(&mut tracker, 0, slot, 1, 7);
         }
-        vote(&mut holders, 1, 5, 1, 7);
-        vote(&mut holders, 2, 5, 1, 7);
-        assert_eq!(lags(&holders), [1, 0, 0]);
-        holders.lost(Node(2));
-        assert_eq!(
-            lags(&holders),
-            [1, 0, 6],
-            "and slot 5 is chosen all the same"
-        );
-        vote(&mut holders, 2, 5, 2, 7);
-        assert_eq!(lags(&holders), [1, 0, 5]);
-        holders.holds(Node(2), &Durable::Snapshot { below: 4 });
-        assert_eq!(lags(&holders), [1, 0, 1]);
+        assert_eq!(lags(&tracker), [0, 0, 0], "no slot is committed");
+        for slot in 0..5 {
+            accept(&mut tracker, 1, slot, 1, 7);
+        }
+        assert_eq!(lags(&tracker), [0, 0, 5]);
+        // A copy of a value other than the committed one does not count.
+        accept(&mut tracker, 2, 4, 0, 8);
+        learn(&mut tracker, 2, 3, 8);
+        assert_eq!(lags(&tracker), [0, 0, 5]);
+        learn(&mut tracker, 2, 0, 7);
+        accept(&mut tracker, 2, 2, 1, 7);
+        assert_eq!(lags(&tracker), [0, 0, 3]);
+        assert_eq!((tracker.held_below, tracker.slots.len()), (1, 4));
+        // Late accepts in a slot that all replicas have change nothing.
+        accept(&mut tracker, 0, 0, 2, 7);
+        accept(&mut tracker, 1, 0, 2, 7);
+        assert_eq!(lags(&tracker), [0, 0, 3]);
     }
 
     #[test]
-    fn the_last_holder_is_whom_damage_leaves_alone() {
-        let nobody = |_: Node| false;
+    fn replica_that_lost_its_disk_lags_until_it_has_a_snapshot() {
+        let mut tracker = three();
+        for slot in 0..5 {
+            (0..3).for_each(|node| accept(&mut tracker, node, slot, 1, 7));
+        }
+        accept(&mut tracker, 1, 5, 1, 7);
+        accept(&mut tracker, 2, 5, 1, 7);
+        assert_eq!(lags(&tracker), [1, 0, 0]);
+        tracker.lost(Node(2));
+        assert_eq!(lags(&tracker), [1, 0, 6], "slot 5 stays committed");
+        accept(&mut tracker, 2, 5, 2, 7);
+        assert_eq!(lags(&tracker), [1, 0, 5]);
+        tracker.holds(Node(2), &Durable::Snapshot { below: 4 });
+        assert_eq!(lags(&tracker), [1, 0, 1]);
+    }
+
+    #[test]
+    fn last_holder_has_the_only_intact_copy() {
+        let none = |_: Node| false;
         let (first, second) = (|node: Node| node.0 == 0, |node: Node| node.0 == 1);
-        let mut holders = three();
-        vote(&mut holders, 0, 0, 1, 7);
-        assert_eq!(holders.last(second), None, "nothing is chosen");
-        vote(&mut holders, 1, 0, 1, 7);
-        assert_eq!(holders.last(nobody), None, "two hold it");
-        assert_eq!(holders.last(first), Some(Node(1)));
-        assert_eq!(holders.last(second), Some(Node(0)));
-        learn(&mut holders, 2, 0, 7);
-        assert_eq!(holders.last(first), None, "two hold it again");
-        assert_eq!(holders.held_below, 1);
-        assert_eq!(holders.last(|node| node.0 != 2), Some(Node(2)));
-        assert_eq!(holders.last(|_| true), None, "nobody holds it");
-        // The newest slot counts of which that can be said.
-        vote(&mut holders, 1, 1, 1, 7);
-        vote(&mut holders, 2, 1, 1, 7);
-        assert_eq!(holders.last(|node| node.0 == 2), Some(Node(1)));
-        assert_eq!(holders.last(first), None);
+        let mut tracker = three();
+        accept(&mut tracker, 0, 0, 1, 7);
+        assert_eq!(tracker.last(second), None, "no slot is committed");
+        accept(&mut tracker, 1, 0, 1, 7);
+        assert_eq!(tracker.last(none), None, "two copies are intact");
+        assert_eq!(tracker.last(first), Some(Node(1)));
+        assert_eq!(tracker.last(second), Some(Node(0)));
+        learn(&mut tracker, 2, 0, 7);
+        assert_eq!(
+            tracker.last(first),
+            None,
+            "r3 has learned a second intact copy"
+        );
+        assert_eq!(tracker.held_below, 1);
+        assert_eq!(tracker.last(|node| node.0 != 2), Some(Node(2)));
+        assert_eq!(tracker.last(|_| true), None, "no copy is intact");
+        // The newest slot with a single intact copy decides.
+        accept(&mut tracker, 1, 1, 1, 7);
+        accept(&mut tracker, 2, 1, 1, 7);
+        assert_eq!(tracker.last(|node| node.0 == 2), Some(Node(1)));
+        assert_eq!(tracker.last(first), None);
     }
 }

@@ -1,51 +1,71 @@
-//! Who leads, as far as anybody outside can tell: by what replicas say to each other, or else by
-//! who answered a client last.
+//! Tracks leadership from the messages between replicas. For an engine whose messages show no
+//! leader, the replica that last acknowledged a client request counts as the leader.
 //!
-//! Facts are not used, though they would be exact: a role decides whom a fault hits, and a run must
-//! not depend on how closely it is watched.
+//! Instrumentation events would be exact, but the leader determines the targets of faults, and a
+//! run must be the same with and without instrumentation.
 
+use synod_adapter::fact::BallotPair;
 use synod_adapter::ids::Node;
 use synod_adapter::time::{Instant, Span};
 
-/// What is known about who leads.
+/// A message that showed its sender acting as leader.
+#[derive(Clone, Copy, Debug)]
+struct LeaderActivity {
+    ballot: BallotPair,
+    time: Instant,
+}
+
+/// The ballots that one replica has used in its messages.
+#[derive(Clone, Copy, Debug, Default)]
+struct ReplicaBallots {
+    /// Its latest message as leader.
+    led: Option<LeaderActivity>,
+    /// The highest ballot at which it has campaigned.
+    campaigned: Option<BallotPair>,
+    /// The highest ballot that it has promised or accepted.
+    promised: Option<BallotPair>,
+    /// The ballot at which it last acted as leader although a higher ballot had already won.
+    deposed: Option<BallotPair>,
+}
+
+/// The leader with the highest ballot so far.
+#[derive(Clone, Copy, Debug)]
+struct Winner {
+    node: Node,
+    ballot: BallotPair,
+}
+
+/// The leadership of the cluster, as its messages show it.
 #[derive(Clone, Debug)]
 pub(crate) struct Roles {
-    /// By node: the rank at which it last acted as leader, and when.
-    acted: Vec<Option<((u64, u8), Instant)>>,
-    highest: Option<((u64, u8), Node)>,
-    /// By node, the highest rank at which it campaigned.
-    campaigned: Vec<Option<(u64, u8)>>,
-    /// By node, the highest rank at which it promised or voted.
-    pledged: Vec<Option<(u64, u8)>>,
-    /// By node, the rank at which it was last seen to act though a higher one was known.
-    deposed: Vec<Option<(u64, u8)>>,
+    replicas: Vec<ReplicaBallots>,
+    highest: Option<Winner>,
+    /// The replica whose acknowledgement a client received last.
     answered: Option<Node>,
-    /// The latest winner leads in another's place, and has acknowledged nothing since.
+    /// Whether the winner has replaced another leader and has not acknowledged a request since.
     unheard: bool,
-    /// Whom a step named last as the leader, or parted from the others for that.
+    /// The replica that a script step last referred to or isolated as the leader.
     pub named: Option<Node>,
-    /// An act older than this says nothing about the present.
+    /// The time for which a message as leader shows that its sender still leads.
     fresh: Span,
 }
 
-/// What an act of leading showed.
+/// The news in a message that shows its sender acting as leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Shown {
     Nothing,
-    /// Another node leads now.
+    /// The sender has replaced another leader.
     Change,
-    /// The first act of a node at its rank after this one acted at a higher rank.
+    /// The sender acts at an outdated ballot for the first time. Holds the leader that deposed it.
     Deposed(Node),
 }
 
 impl Roles {
+    /// Creates a tracker in which a replica counts as leader for `fresh` after each message as leader.
     pub fn new(replicas: usize, fresh: Span) -> Self {
         Self {
-            acted: vec![None; replicas],
+            replicas: vec![ReplicaBallots::default(); replicas],
             highest: None,
-            campaigned: vec![None; replicas],
-            pledged: vec![None; replicas],
-            deposed: vec![None; replicas],
             answered: None,
             unheard: false,
             named: None,
@@ -53,36 +73,39 @@ impl Roles {
         }
     }
 
-    /// A node campaigned at this rank. Whether it never did so at a rank as high.
-    pub fn campaigned(&mut self, node: Node, rank: (u64, u8)) -> bool {
-        raised(&mut self.campaigned[usize::from(node.0)], rank)
+    fn ballots(&self, node: Node) -> &ReplicaBallots {
+        &self.replicas[usize::from(node.0)]
     }
 
-    /// A node promised or voted at this rank. Whether it never did so at a rank as high.
-    pub fn pledged(&mut self, node: Node, rank: (u64, u8)) -> bool {
-        raised(&mut self.pledged[usize::from(node.0)], rank)
+    fn ballots_mut(&mut self, node: Node) -> &mut ReplicaBallots {
+        &mut self.replicas[usize::from(node.0)]
     }
 
-    /// Whether the node has not acted as leader at a rank as high as this.
-    pub fn is_new(&self, node: Node, rank: (u64, u8)) -> bool {
-        self.acted[usize::from(node.0)].is_none_or(|(before, _)| before < rank)
+    /// Records a campaign. Returns whether `ballot` is higher than in all earlier campaigns of `node`.
+    pub fn campaigned(&mut self, node: Node, ballot: BallotPair) -> bool {
+        raised(&mut self.ballots_mut(node).campaigned, ballot)
     }
 
-    /// A node acted as leader at this rank.
-    pub fn acted(&mut self, node: Node, rank: (u64, u8), now: Instant) -> Shown {
-        self.acted[usize::from(node.0)] = Some((rank, now));
+    /// Records a promise or an accept. Returns whether `ballot` is the highest of `node` so far.
+    pub fn pledged(&mut self, node: Node, ballot: BallotPair) -> bool {
+        raised(&mut self.ballots_mut(node).promised, ballot)
+    }
+
+    /// Records that `node` acts as leader at `ballot`.
+    pub fn acted(&mut self, node: Node, ballot: BallotPair, time: Instant) -> Shown {
+        self.ballots_mut(node).led = Some(LeaderActivity { ballot, time });
         match self.highest {
-            Some((highest, other)) if rank < highest => {
-                let first = self.deposed[usize::from(node.0)].replace(rank) != Some(rank);
-                if other != node && first {
-                    Shown::Deposed(other)
+            Some(winner) if ballot < winner.ballot => {
+                let is_first = self.ballots_mut(node).deposed.replace(ballot) != Some(ballot);
+                if winner.node != node && is_first {
+                    Shown::Deposed(winner.node)
                 } else {
                     Shown::Nothing
                 }
             }
-            before => {
-                self.highest = Some((rank, node));
-                if before.is_some_and(|(_, other)| other != node) {
+            previous => {
+                self.highest = Some(Winner { node, ballot });
+                if previous.is_some_and(|previous| previous.node != node) {
                     self.unheard = true;
                     Shown::Change
                 } else {
@@ -92,75 +115,81 @@ impl Roles {
         }
     }
 
-    /// A node answered a client.
+    /// Records that a client has received an acknowledgement from `node`.
     pub const fn answered(&mut self, node: Node) {
         self.answered = Some(node);
     }
 
-    /// Whether what the node acknowledges is the first since it leads in another's place.
+    /// Returns whether `node` has replaced another leader and has not acknowledged a request since.
     pub fn is_unheard(&self, node: Node) -> bool {
         self.unheard && self.latest() == Some(node)
     }
 
-    /// The latest winner has acknowledged something.
+    /// Records that the new leader has acknowledged a request.
     pub const fn is_heard(&mut self) {
         self.unheard = false;
     }
 
-    /// The latest winner, or else the one that answered last.
+    /// Returns the leader with the highest ballot, or else the replica that last acknowledged a
+    /// request. The replica may be down.
     pub fn latest(&self) -> Option<Node> {
-        self.highest.map(|(_, node)| node).or(self.answered)
+        self.highest.map(|winner| winner.node).or(self.answered)
     }
 
-    /// How the node stands to the latest winner.
+    /// Returns the role of `node` relative to the leader with the highest ballot.
     pub fn standing(&self, node: Node) -> Standing {
-        let at = usize::from(node.0);
-        let acted = self.acted[at].map(|(rank, _)| rank);
-        let Some((highest, winner)) = self.highest else {
-            return self.campaigned[at].map_or(Standing::Follows, |_| Standing::Above);
+        let ballots = self.ballots(node);
+        let led = ballots.led.map(|activity| activity.ballot);
+        let Some(winner) = self.highest else {
+            return ballots
+                .campaigned
+                .map_or(Standing::Follows, |_| Standing::Above);
         };
-        match self.campaigned[at] {
-            _ if winner == node => Standing::Leads,
-            Some(rank) if rank > highest => Standing::Above,
-            _ if self.deposed[at].is_some_and(|rank| Some(rank) == acted) => Standing::Deposed,
-            campaigned if campaigned > acted => Standing::Below,
+        match ballots.campaigned {
+            _ if winner.node == node => Standing::Leads,
+            Some(ballot) if ballot > winner.ballot => Standing::Above,
+            _ if ballots.deposed.is_some() && ballots.deposed == led => Standing::Deposed,
+            campaigned if campaigned > led => Standing::Below,
             _ => Standing::Follows,
         }
     }
 
-    /// Whether the rank at which the node acted as leader last is below this one.
-    pub fn acted_below(&self, node: Node, rank: (u64, u8)) -> bool {
-        self.acted[usize::from(node.0)].is_none_or(|(acted, _)| acted < rank)
+    /// Returns whether `node` has never acted as leader, or last did so below `ballot`.
+    pub fn acted_below(&self, node: Node, ballot: BallotPair) -> bool {
+        self.ballots(node)
+            .led
+            .is_none_or(|last| last.ballot < ballot)
     }
 
-    /// Whether the node acts as leader at present.
+    /// Returns whether `node` has acted as leader recently, even if at an outdated ballot.
     pub fn leads(&self, node: Node, now: Instant) -> bool {
-        match self.acted[usize::from(node.0)] {
-            Some((_, at)) => now - at <= self.fresh,
+        match self.ballots(node).led {
+            Some(last) => now - last.time <= self.fresh,
             None => self.highest.is_none() && self.answered == Some(node),
         }
     }
 }
 
-/// Whether this rank is above the highest so far, which it is from now on.
-fn raised(highest: &mut Option<(u64, u8)>, rank: (u64, u8)) -> bool {
-    let is_new = *highest < Some(rank);
-    *highest = (*highest).max(Some(rank));
-    is_new
+/// Raises `highest` to `ballot`, and returns whether that changed it.
+fn raised(highest: &mut Option<BallotPair>, ballot: BallotPair) -> bool {
+    let is_higher = *highest < Some(ballot);
+    *highest = (*highest).max(Some(ballot));
+    is_higher
 }
 
-/// How a replica stands to the latest winner.
+/// The role of a replica relative to the leader with the highest ballot. The discriminants enter
+/// the coverage features.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Standing {
-    /// It is the winner.
+    /// The replica is that leader.
     Leads,
-    /// It campaigned above it.
+    /// The replica has campaigned at a higher ballot.
     Above,
-    /// It campaigned below it after it last led.
+    /// The replica has campaigned at a lower ballot, and has not led since.
     Below,
-    /// It acted as leader below it.
+    /// The replica has kept acting as leader at a lower ballot.
     Deposed,
-    /// None of these.
+    /// None of the above.
     Follows,
 }
 
@@ -169,60 +198,60 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_campaign_is_new_once() {
-        let mut roles = Roles::new(3, Span(10));
-        let ranks = [(1, 0), (1, 0), (3, 0), (2, 0), (3, 0), (4, 0)];
-        let new = ranks.map(|rank| roles.campaigned(Node(0), rank));
+    fn only_a_higher_ballot_is_a_new_campaign() {
+        let mut tracker = Roles::new(3, Span(10));
+        let ballots = [(1, 0), (1, 0), (3, 0), (2, 0), (3, 0), (4, 0)];
+        let new = ballots.map(|ballot| tracker.campaigned(Node(0), ballot));
         assert_eq!(new, [true, false, true, false, false, true]);
-        assert!(roles.campaigned(Node(1), (1, 1)));
-        // Of what a node promises nothing is known by that.
-        assert!(roles.pledged(Node(0), (2, 1)) && !roles.pledged(Node(0), (2, 0)));
+        assert!(tracker.campaigned(Node(1), (1, 1)));
+        // Promises are tracked separately from campaigns.
+        assert!(tracker.pledged(Node(0), (2, 1)) && !tracker.pledged(Node(0), (2, 0)));
     }
 
     #[test]
-    fn the_highest_rank_leads_and_a_deposed_leader_shows_once() {
-        let mut roles = Roles::new(3, Span(10));
-        roles.answered(Node(2));
-        assert_eq!(roles.latest(), Some(Node(2)));
-        assert_eq!(roles.acted(Node(0), (1, 0), Instant(1)), Shown::Nothing);
-        assert_eq!(roles.acted(Node(1), (2, 1), Instant(2)), Shown::Change);
+    fn highest_ballot_leads_and_a_deposed_leader_is_reported_once() {
+        let mut tracker = Roles::new(3, Span(10));
+        tracker.answered(Node(2));
+        assert_eq!(tracker.latest(), Some(Node(2)));
+        assert_eq!(tracker.acted(Node(0), (1, 0), Instant(1)), Shown::Nothing);
+        assert_eq!(tracker.acted(Node(1), (2, 1), Instant(2)), Shown::Change);
         assert_eq!(
-            roles.acted(Node(0), (1, 0), Instant(3)),
+            tracker.acted(Node(0), (1, 0), Instant(3)),
             Shown::Deposed(Node(1))
         );
-        assert_eq!(roles.acted(Node(0), (1, 0), Instant(4)), Shown::Nothing);
-        assert_eq!(roles.latest(), Some(Node(1)));
-        assert!(roles.leads(Node(1), Instant(12)) && !roles.leads(Node(1), Instant(13)));
+        assert_eq!(tracker.acted(Node(0), (1, 0), Instant(4)), Shown::Nothing);
+        assert_eq!(tracker.latest(), Some(Node(1)));
+        assert!(tracker.leads(Node(1), Instant(12)) && !tracker.leads(Node(1), Instant(13)));
     }
 
     #[test]
-    fn who_takes_over_is_unheard_until_it_acknowledges_something() {
-        let mut roles = Roles::new(3, Span(10));
-        roles.acted(Node(0), (1, 0), Instant(1));
-        assert!(!roles.is_unheard(Node(0)), "it took over from nobody");
-        roles.acted(Node(1), (2, 1), Instant(2));
-        assert!(roles.is_unheard(Node(1)) && !roles.is_unheard(Node(0)));
-        roles.is_heard();
-        roles.acted(Node(1), (3, 1), Instant(3));
-        assert!(!roles.is_unheard(Node(1)));
+    fn first_ack_is_awaited_only_after_a_leader_change() {
+        let mut tracker = Roles::new(3, Span(10));
+        tracker.acted(Node(0), (1, 0), Instant(1));
+        assert!(!tracker.is_unheard(Node(0)), "r1 replaced no other leader");
+        tracker.acted(Node(1), (2, 1), Instant(2));
+        assert!(tracker.is_unheard(Node(1)) && !tracker.is_unheard(Node(0)));
+        tracker.is_heard();
+        tracker.acted(Node(1), (3, 1), Instant(3));
+        assert!(!tracker.is_unheard(Node(1)));
     }
 
     #[test]
-    fn everybody_stands_somehow_to_the_latest_winner() {
-        let mut roles = Roles::new(5, Span(10));
-        roles.campaigned(Node(3), (1, 3));
-        let standings = |roles: &Roles| [0, 1, 2, 3, 4].map(|node| roles.standing(Node(node)));
+    fn roles_are_relative_to_the_highest_leader() {
+        let mut tracker = Roles::new(5, Span(10));
+        tracker.campaigned(Node(3), (1, 3));
+        let standings = |tracker: &Roles| [0, 1, 2, 3, 4].map(|node| tracker.standing(Node(node)));
         use Standing::{Above, Below, Deposed, Follows, Leads};
-        assert_eq!(standings(&roles)[2..], [Follows, Above, Follows]);
-        roles.campaigned(Node(0), (1, 0));
-        roles.acted(Node(0), (1, 0), Instant(1));
-        roles.campaigned(Node(1), (2, 1));
-        roles.acted(Node(1), (2, 1), Instant(2));
-        roles.acted(Node(0), (1, 0), Instant(3));
-        roles.campaigned(Node(4), (3, 4));
-        assert_eq!(standings(&roles), [Deposed, Leads, Follows, Below, Above]);
-        // Who acted and was deposed, and campaigns again, is none of the deposed.
-        roles.campaigned(Node(0), (4, 0));
-        assert_eq!(roles.standing(Node(0)), Above);
+        assert_eq!(standings(&tracker)[2..], [Follows, Above, Follows]);
+        tracker.campaigned(Node(0), (1, 0));
+        tracker.acted(Node(0), (1, 0), Instant(1));
+        tracker.campaigned(Node(1), (2, 1));
+        tracker.acted(Node(1), (2, 1), Instant(2));
+        tracker.acted(Node(0), (1, 0), Instant(3));
+        tracker.campaigned(Node(4), (3, 4));
+        assert_eq!(standings(&tracker), [Deposed, Leads, Follows, Below, Above]);
+        // A deposed leader that campaigns again counts as a candidate.
+        tracker.campaigned(Node(0), (4, 0));
+        assert_eq!(tracker.standing(Node(0)), Above);
     }
 }

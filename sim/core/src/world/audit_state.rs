@@ -1,0 +1,133 @@
+//! The choice of the points at which a run is audited.
+
+use synod_adapter::contract::Links;
+use synod_adapter::fact::BallotPair;
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::{Claim, Reader};
+use synod_scenario::choices::{Choices, FaultAt, Label, Matter, Topic};
+use synod_scenario::plan::Plan;
+
+use super::pledge::{Pledge, Trial, Word};
+
+/// Under [`AuditSampling::Random`], one in this many eligible promises is audited.
+const PROMISE_ONE_IN: u64 = 12;
+/// Under [`AuditSampling::Targeted`], each fault is applied to one in this many eligible promises.
+const TARGETED_PROMISE_ONE_IN: u64 = 4;
+/// The same for accepts, which are far more numerous and mostly repeat one ballot.
+const TARGETED_ACCEPT_ONE_IN: u64 = 36;
+
+/// How the points for audits are chosen.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) enum AuditSampling {
+    /// A small random sample of acknowledgements and promises.
+    #[default]
+    Random,
+    /// Also every acknowledgement that no quorum has on disk, more promises, and accepts. Used
+    /// with black-box checks, which would otherwise see an internal error late or never.
+    Targeted,
+}
+
+/// A promise or an accept that is eligible for the fencing audit.
+#[derive(Clone, Copy)]
+pub(super) struct FencingCandidate {
+    pub kind: Word,
+    pub from: Node,
+    pub to: Node,
+    /// Whether the sender has never promised or accepted a ballot this high. Only tracked under
+    /// [`AuditSampling::Targeted`].
+    pub raises_ballot: bool,
+}
+
+/// The promise or accept that a fork of the fencing audit tests.
+#[derive(Clone, Copy, Debug)]
+struct Fence {
+    acceptor: Node,
+    ballot: BallotPair,
+    /// Whether the acceptor has since accepted a value at a lower ballot.
+    broken: bool,
+}
+
+/// The audits that are due, and in a fork the promise under test.
+#[derive(Debug, Default)]
+pub(super) struct AuditState {
+    pub sampling: AuditSampling,
+    /// Whether an acknowledgement was picked for the last-quorum audit.
+    pub quorum_audit_due: bool,
+    /// The message that was picked for the fencing audit.
+    pub fencing_sample: Option<Pledge>,
+    fence: Option<Fence>,
+}
+
+impl AuditState {
+    /// Returns a copy without the pending fencing sample, which the original run audits.
+    pub const fn fork(&self) -> Self {
+        Self {
+            fencing_sample: None,
+            ..*self
+        }
+    }
+
+    pub fn is_targeted(&self) -> bool {
+        self.sampling == AuditSampling::Targeted
+    }
+
+    /// Prepares a fork to test that `acceptor` rejects ballots below `ballot`.
+    pub fn start_fencing_fork(&mut self, acceptor: Node, ballot: Option<BallotPair>) {
+        self.sampling = AuditSampling::Random;
+        self.fence = ballot.map(|ballot| Fence {
+            acceptor,
+            ballot,
+            broken: false,
+        });
+    }
+
+    /// Checks whether a message from `sender` breaks the promise under test.
+    #[inline]
+    pub fn check_fence(&mut self, reader: &dyn Reader, sender: Node, message: &[u8]) {
+        if let Some(fence) = &mut self.fence
+            && fence.acceptor == sender
+            && let Claim::Votes(ballot, _) = reader.claim(message)
+        {
+            fence.broken |= ballot < fence.ballot;
+        }
+    }
+
+    /// Returns whether the acceptor under test accepted a value below the ballot under test.
+    pub fn is_fence_broken(&self) -> bool {
+        self.fence.is_some_and(|fence| fence.broken)
+    }
+
+    /// Draws the faults with which `candidate` is audited. An empty list means no audit.
+    pub fn draw_fencing_faults(
+        &self,
+        choices: &mut dyn Choices,
+        plan: &Plan,
+        links: Links,
+        candidate: FencingCandidate,
+    ) -> Vec<Trial> {
+        let (from, to) = (candidate.from.0.into(), candidate.to.0.into());
+        choices.about(Matter::Fault(FaultAt::link(FaultNumber::NONE, from, to)));
+        let label = Label::link(Topic::Fence, from, to);
+        match self.sampling {
+            AuditSampling::Random if choices.draw(label, PROMISE_ONE_IN) != 0 => Vec::new(),
+            AuditSampling::Random => {
+                let faults = Trial::within(plan, links);
+                vec![faults[choices.pick(label, faults.len())]]
+            }
+            AuditSampling::Targeted => {
+                let one_in = match candidate.kind {
+                    Word::Promise => TARGETED_PROMISE_ONE_IN,
+                    // This accept is also an implicit promise.
+                    Word::Vote if candidate.raises_ballot => 1,
+                    Word::Vote => TARGETED_ACCEPT_ONE_IN,
+                };
+                // Few plans allow corruption or disk loss, so apply those to every promise.
+                let is_rare =
+                    |fault: &Trial| candidate.kind == Word::Promise && fault.costs_a_copy();
+                let mut faults = Trial::within(plan, links);
+                faults.retain(|fault| is_rare(fault) || choices.draw(label, one_in) == 0);
+                faults
+            }
+        }
+    }
+}

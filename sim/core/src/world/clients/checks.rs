@@ -1,0 +1,114 @@
+//! The client requests with which liveness checks and audits probe the cluster.
+
+use synod_adapter::ids::Client;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Outcome;
+
+use super::Clients;
+use super::client::{Ask, Finished, Purpose};
+use crate::world::context::Context;
+use crate::world::network::Network;
+
+/// The clients that are reserved for checks, and the results of the current round of requests.
+#[derive(Clone)]
+pub(crate) struct ClientChecks {
+    /// The number of clients that the plan uses. The reserved clients follow them.
+    planned_clients: u16,
+    /// The requests of the current round that have ended.
+    pub finished: Vec<Finished>,
+}
+
+impl ClientChecks {
+    pub const fn new(planned_clients: u16) -> Self {
+        Self {
+            planned_clients,
+            finished: Vec::new(),
+        }
+    }
+
+    /// Returns the state for an audit fork: the same clients, and no results.
+    pub const fn for_audit(&self) -> Self {
+        Self::new(self.planned_clients)
+    }
+
+    /// Returns the number of clients, including the two reserved ones.
+    pub const fn total_clients(&self) -> u16 {
+        self.planned_clients + 2
+    }
+
+    /// Returns the client that reads keys for the script's value expectations.
+    pub const fn script_reader(&self) -> Client {
+        Client(self.planned_clients)
+    }
+
+    /// Returns the client that reads keys for audits.
+    const fn audit_reader(&self) -> Client {
+        Client(self.planned_clients + 1)
+    }
+
+    /// Returns the number of requests of this round that succeeded.
+    pub fn succeeded(&self) -> usize {
+        self.finished.iter().filter(|it| is_success(it)).count()
+    }
+
+    /// Returns the number of requests of this round that timed out or were refused.
+    pub fn unsuccessful(&self) -> usize {
+        self.finished.len() - self.succeeded()
+    }
+
+    /// Starts a round in which each active client writes once. Returns the number of open writes.
+    pub fn start_writes(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        clients: &mut Clients,
+        timeout: Span,
+    ) -> usize {
+        self.finished.clear();
+        for client in clients.workers() {
+            clients.ask_write(ctx, network, client, timeout);
+        }
+        clients.open_for(Purpose::Progress)
+    }
+
+    /// Starts a round in which a reserved client reads every key. Returns the number of keys.
+    pub fn start_reads(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        clients: &mut Clients,
+        timeout: Span,
+    ) -> usize {
+        self.finished.clear();
+        let keys = clients.keys.names.clone();
+        for key in keys.iter() {
+            let read = Ask::read(self.audit_reader(), key.clone(), Purpose::Audit, timeout);
+            clients.ask(ctx, network, read);
+        }
+        keys.len()
+    }
+
+    /// Repeats the requests of this round that ended without success, as after a lost session.
+    pub fn retry_unsuccessful(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        clients: &mut Clients,
+        timeout: Span,
+    ) {
+        for request in self.finished.extract_if(.., |it| !is_success(it)) {
+            match request.purpose {
+                Purpose::Progress => clients.ask_write(ctx, network, request.client, timeout),
+                Purpose::Audit => {
+                    let read = Ask::read(request.client, request.call.key, Purpose::Audit, timeout);
+                    clients.ask(ctx, network, read);
+                }
+                Purpose::Workload | Purpose::Script(_) | Purpose::Value => {}
+            }
+        }
+    }
+}
+
+const fn is_success(request: &Finished) -> bool {
+    matches!(request.outcome, Outcome::Ok { .. })
+}

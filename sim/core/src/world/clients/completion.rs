@@ -1,0 +1,120 @@
+//! The end of a request: its entry in the history, and the state that the client keeps of it.
+
+use synod_check::trace::event::{Event, Outcome};
+use synod_linearizability::history::operation::Action;
+
+use super::Clients;
+use super::client::{Finished, Purpose, Request, Sessions};
+use super::generator::draw_think_time;
+use crate::world::context::Context;
+use crate::world::digest::Mark;
+use crate::world::tally::Milestone;
+
+impl Clients {
+    /// Ends the requests of `client` that have timed out. Their outcome is unknown.
+    pub(super) fn give_up(&mut self, ctx: &mut Context<'_>, client: u16) {
+        let now = ctx.now;
+        let is_overdue = |request: &Request| request.give_up_at <= now;
+        let position = |all: &Self| {
+            let mut requests = all.each[usize::from(client)].requests.iter();
+            requests.position(is_overdue)
+        };
+        while let Some(index) = position(self) {
+            self.end_at(ctx, client, index, Outcome::Unknown);
+        }
+    }
+
+    /// Handles the loss of a session. Requests that were sent in it end with an unknown outcome,
+    /// and the others wait for the next session.
+    pub(super) fn lose_session(&mut self, ctx: &mut Context<'_>, client: u16) {
+        let state = &mut self.each[usize::from(client)];
+        state.session = Sessions::None;
+        state.lost = true;
+        let sent = state.requests.extract_if(.., |it| it.attempts > 0);
+        for request in sent.collect::<Vec<_>>() {
+            self.end(ctx, client, request, Outcome::Unknown);
+        }
+    }
+
+    /// Stops the workload, and ends all open requests with an unknown outcome.
+    pub fn close(&mut self, ctx: &mut Context<'_>) {
+        self.stop();
+        for index in 0..self.each.len() {
+            let client = self.each[index].number.0;
+            for request in std::mem::take(&mut self.each[index].requests) {
+                self.end(ctx, client, request, Outcome::Unknown);
+            }
+        }
+    }
+
+    /// Removes the open request at `index` of `client`, and ends it.
+    pub(super) fn end_at(
+        &mut self,
+        ctx: &mut Context<'_>,
+        client: u16,
+        index: usize,
+        outcome: Outcome,
+    ) {
+        let request = self.each[usize::from(client)].requests.remove(index);
+        self.end(ctx, client, request, outcome);
+    }
+
+    /// Ends a request that is no longer in the list of open requests.
+    fn end(&mut self, ctx: &mut Context<'_>, client: u16, request: Request, outcome: Outcome) {
+        let was_sent = request.attempts > 0;
+        if was_sent {
+            self.record_return(ctx, client, &request, &outcome);
+        }
+        let state = &mut self.each[usize::from(client)];
+        if was_sent && outcome == Outcome::Unknown {
+            // The operation may still take effect, so its history process is never reused.
+            ctx.count_milestone(Milestone::UnknownOutcome);
+            state.past.push(request.past(None));
+        } else {
+            state.processes.push(request.process);
+        }
+        if let Outcome::Ok { result, .. } = &outcome {
+            if let Some(key) = self.keys.index(&request.call.key) {
+                state.remember_value(key, &request.call.action, result);
+            }
+            if !request.was_sent_once() && request.call.action == Action::Get {
+                state.past.push(request.past(Some(result)));
+            }
+            self.acknowledged += 1;
+            if request.purpose == Purpose::Workload {
+                self.by_kind[request.call.action.kind()].answered += 1;
+            }
+        }
+        if request.purpose != Purpose::Workload {
+            self.finished.push(Finished {
+                client: state.number,
+                purpose: request.purpose,
+                call: request.call,
+                outcome,
+            });
+        } else if !self.workload.open {
+            let think = draw_think_time(ctx, &self.workload, client);
+            state.lanes.push(ctx.now + think);
+        }
+    }
+
+    /// Records the end of an operation in the statistics, the digest and the trace.
+    fn record_return(
+        &mut self,
+        ctx: &mut Context<'_>,
+        client: u16,
+        request: &Request,
+        outcome: &Outcome,
+    ) {
+        let invoked_at = request.since.time;
+        self.service
+            .ended(ctx.now, client, invoked_at, &request.call, outcome);
+        let parties = u64::from(client) << 8 | u64::from(*outcome == Outcome::Unknown);
+        ctx.mix_digest(Mark::Returned, parties, request.process.into());
+        ctx.emit(&Event::Returned {
+            process: request.process,
+            client: self.each[usize::from(client)].number,
+            outcome,
+        });
+    }
+}

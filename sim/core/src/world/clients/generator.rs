@@ -1,0 +1,114 @@
+//! The pacing of the workload: when each client starts its next request.
+
+use synod_adapter::ids::Client;
+use synod_adapter::time::Span;
+use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::plan::Workload;
+
+use super::Clients;
+use super::client::{Ask, OnRefusal, Purpose, Request};
+use crate::world::context::Context;
+
+/// The most requests that a client of an open-loop workload has open at once.
+const OPEN_LOOP_MAX: usize = 32;
+
+/// The share of the workload's requests that end at a definite refusal, in parts per million.
+const FAIL_ON_REFUSAL_PPM: u32 = 250_000;
+
+impl Clients {
+    /// Starts the workload by scheduling the first request in each lane of each client.
+    pub fn begin(&mut self, ctx: &mut Context<'_>) {
+        self.working = self.workload.operations > 0;
+        let lanes = if self.workload.open {
+            1
+        } else {
+            self.workload.pipeline.max(1)
+        };
+        for client in 0..self.workload.clients {
+            if self.workload.idle.contains(&Client(client)) {
+                continue;
+            }
+            ctx.choices.about(Matter::Client(client));
+            for _ in 0..lanes {
+                let think = ctx.draw_span(Label::of(Topic::Think, client), self.workload.think);
+                self.each[usize::from(client)].lanes.push(ctx.now + think);
+            }
+            self.rearm(ctx, client);
+        }
+    }
+
+    /// Keeps the workload from starting more requests. Open requests continue.
+    pub const fn stop(&mut self) {
+        self.working = false;
+    }
+
+    pub(super) const fn has_work_left(&self) -> bool {
+        self.working && self.begun < self.workload.operations
+    }
+
+    /// Starts a request in each lane of `client` that is due.
+    pub(super) fn begin_requests(&mut self, ctx: &mut Context<'_>, client: u16) {
+        while self.has_work_left() {
+            let state = &mut self.each[usize::from(client)];
+            let Some(lane) = state.lanes.iter().position(|due| *due <= ctx.now) else {
+                return;
+            };
+            if self.workload.open {
+                let think = draw_think_time(ctx, &self.workload, client);
+                state.lanes[lane] = ctx.now + think.max(Span(1));
+                if state.requests.len() >= OPEN_LOOP_MAX {
+                    continue;
+                }
+            } else {
+                // A closed loop gets the lane back when the request ends.
+                state.lanes.swap_remove(lane);
+            }
+            match self.draw_request(ctx, client) {
+                Some(request) => self.each[usize::from(client)].requests.push(request),
+                None => self.stop(),
+            }
+        }
+    }
+
+    /// Draws the next request of `client`. Returns `None` if the workload has no keys or no
+    /// operations with a weight.
+    fn draw_request(&mut self, ctx: &mut Context<'_>, client: u16) -> Option<Request> {
+        let number = self.each[usize::from(client)].next_of_workload();
+        let label = |topic| Label::of(topic, client);
+        let choices = &mut *ctx.choices;
+        choices.about(Matter::Request(client, number));
+        let drawn = self.keys.draw(&self.workload, client, choices)?;
+        let on_refusal = if choices.chance(label(Topic::Refusal), FAIL_ON_REFUSAL_PPM) {
+            OnRefusal::Fail
+        } else {
+            OnRefusal::Retry
+        };
+        let second = choices.draw(label(Topic::Second), 1 << 32);
+        let audit = choices.draw(label(Topic::Audit), 1 << 32);
+
+        let process = self.process(client);
+        self.values += 1;
+        self.begun += 1;
+        let last_seen = self.each[usize::from(client)].seen[drawn.key].as_ref();
+        let spec = Ask {
+            client: Client(client),
+            call: self.keys.call(drawn, process, self.values, last_seen),
+            purpose: Purpose::Workload,
+            patience: self.workload.patience,
+            on_refusal,
+        };
+        Some(Request {
+            duplicate: drawn.duplicate,
+            second,
+            abandon: drawn.abandon,
+            audit,
+            ..Request::new(spec, number, process, ctx.now)
+        })
+    }
+}
+
+/// Draws the pause before the next request in a lane of `client`.
+pub(super) fn draw_think_time(ctx: &mut Context<'_>, workload: &Workload, client: u16) -> Span {
+    ctx.choices.about(Matter::Client(client));
+    ctx.draw_span(Label::of(Topic::Think, client), workload.think)
+}

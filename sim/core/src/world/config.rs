@@ -1,0 +1,117 @@
+//! The inputs of a run, which stay fixed while it executes.
+
+use std::sync::Arc;
+
+use synod_adapter::declared::Contract;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{ProbeLevel, Setup, Subject};
+use synod_adapter::time::Span;
+use synod_scenario::fault::{Fault, Partition};
+use synod_scenario::plan::{Plan, Verb};
+
+use super::audit;
+
+/// The plan, the system under test and its settings. Cheap to clone.
+#[derive(Clone)]
+pub(super) struct RunConfig {
+    pub plan: Arc<Plan>,
+    /// The plan for last-quorum audits. Computed once, because a run has many audits.
+    audit_plan: Arc<Plan>,
+    pub subject: &'static dyn Subject,
+    pub setup: Arc<Setup>,
+    /// The settings for every boot after the first, if they differ from `setup`.
+    restart_setup: Option<Arc<Setup>>,
+}
+
+impl RunConfig {
+    pub fn new(plan: Arc<Plan>, subject: &'static dyn Subject, setup: Setup) -> Self {
+        Self {
+            audit_plan: Arc::new(audit::plan(&plan)),
+            plan,
+            subject,
+            restart_setup: setup.after_restart().map(Arc::new),
+            setup: Arc::new(setup),
+        }
+    }
+
+    /// Returns the configuration for a last-quorum audit of this run.
+    pub fn for_audit(&self) -> Self {
+        // An audit uses no instrumentation events, and the engine's assertions were already
+        // evaluated when the data was written.
+        let probe = match &self.setup.bug {
+            _ if !self.subject.is_probe_independent() => self.setup.probe,
+            Some(_) => ProbeLevel::BugsOnly,
+            None => ProbeLevel::Nothing,
+        };
+        let setup = Setup {
+            probe,
+            ..(*self.setup).clone()
+        };
+        Self {
+            plan: self.audit_plan.clone(),
+            audit_plan: self.audit_plan.clone(),
+            subject: self.subject,
+            restart_setup: setup.after_restart().map(Arc::new),
+            setup: Arc::new(setup),
+        }
+    }
+
+    /// Returns this configuration with an empty script.
+    pub fn without_script(&self) -> Self {
+        let mut config = self.clone();
+        Arc::make_mut(&mut config.plan).script.clear();
+        config
+    }
+
+    /// Returns the settings for a replica's `boot`th start, counted from 1.
+    pub fn setup_for_boot(&self, boot: u32) -> &Setup {
+        match &self.restart_setup {
+            Some(setup) if boot > 1 => setup,
+            _ => &self.setup,
+        }
+    }
+
+    pub fn replicas(&self) -> impl Iterator<Item = Node> + Clone + use<> {
+        (0..self.plan.cluster.replicas).map(Node)
+    }
+
+    /// Returns the number of clients that the workload and the script use, and at least 1.
+    pub fn planned_clients(&self) -> u16 {
+        let highest_in_step = |verb: &Verb| match verb {
+            Verb::Invoke { client, .. } => Some(*client),
+            Verb::Inject { fault, .. } => match fault.itself() {
+                Fault::Partition(Partition::Groups(sides)) => {
+                    sides.iter().flat_map(|side| &side.clients).copied().max()
+                }
+                _ => None,
+            },
+            _ => None,
+        };
+        let steps = self.plan.script.iter();
+        let highest = steps.filter_map(|step| highest_in_step(&step.verb)).max();
+        let scripted = highest.map_or(1, |client| client.0 + 1);
+        scripted.max(self.plan.workload.clients)
+    }
+
+    pub fn min_election_timeout(&self) -> Span {
+        self.plan.cluster.knobs.election_timeout.0
+    }
+
+    pub fn max_election_timeout(&self) -> Span {
+        self.plan.cluster.knobs.election_timeout.1
+    }
+
+    /// Returns the engine's assumptions that faults respect: none under `beyond_contract`.
+    pub fn respected_assumptions(&self) -> Contract {
+        if self.plan.network.beyond_contract {
+            Contract::default()
+        } else {
+            Contract::of(self.subject)
+        }
+    }
+
+    /// Returns whether faults may violate an assumption that the engine declares.
+    pub fn exceeds_fault_model(&self) -> bool {
+        self.plan.network.beyond_contract && Contract::of(self.subject) != Contract::default()
+    }
+}

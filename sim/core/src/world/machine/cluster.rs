@@ -1,0 +1,210 @@
+//! The machines of all replicas.
+
+use std::ops::{Index, IndexMut};
+
+use synod_adapter::contract::Clocks;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Output, Process};
+use synod_adapter::time::Instant;
+use synod_check::panics::caught;
+use synod_scenario::choices::{Choices, FaultAt};
+use synod_scenario::fault::Keep;
+use synod_scenario::plan;
+
+use super::{Machine, State};
+use crate::world::clock::Clock;
+use crate::world::config::RunConfig;
+use crate::world::disk::{Disk, PowerReport};
+
+/// How often the code of the injected bug was reached, and how often it changed the behaviour.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct BugCounts {
+    pub reached: u64,
+    pub triggered: u64,
+}
+
+impl BugCounts {
+    fn plus(self, process: &dyn Process) -> Self {
+        let (reached, triggered) = process.bug();
+        Self {
+            reached: self.reached + reached,
+            triggered: self.triggered + triggered,
+        }
+    }
+}
+
+/// The machines of all replicas, indexed by [`Node`].
+pub(crate) struct Machines {
+    machines: Vec<Machine>,
+    /// The counts of processes that have ended, including those in audit forks.
+    pub past_bug_counts: BugCounts,
+    /// Reused for the outputs of every step. Empty between steps.
+    pub output_buffer: Vec<Output>,
+}
+
+impl Index<Node> for Machines {
+    type Output = Machine;
+
+    #[inline]
+    fn index(&self, node: Node) -> &Machine {
+        &self.machines[usize::from(node.0)]
+    }
+}
+
+impl IndexMut<Node> for Machines {
+    #[inline]
+    fn index_mut(&mut self, node: Node) -> &mut Machine {
+        &mut self.machines[usize::from(node.0)]
+    }
+}
+
+impl Machines {
+    fn new(machines: Vec<Machine>) -> Self {
+        Self {
+            machines,
+            past_bug_counts: BugCounts::default(),
+            output_buffer: Vec::new(),
+        }
+    }
+
+    /// Creates machines with freshly formatted disks.
+    pub fn formatted(config: &RunConfig) -> Self {
+        let (plan, assumptions) = (&config.plan, config.respected_assumptions());
+        let machine = |node: Node| {
+            let files = config.subject.format(&config.setup, node);
+            let mut disk = Disk::formatted(&files, plan.disk.capacity);
+            disk.write_in_blocks_of(config.setup.knobs.block);
+            disk.set_reserving(plan.disk.reserve);
+            disk.keep(assumptions.disks);
+            let clock = plan.clocks.get(usize::from(node.0)).copied();
+            let clock = Clock::new(clock.unwrap_or_default(), assumptions.clocks);
+            Machine::with_disk(disk, clock)
+        };
+        Self::new(config.replicas().map(machine).collect())
+    }
+
+    /// Returns the machines as they would be after a power outage that loses all unsynced data,
+    /// and each survivor's losses.
+    ///
+    /// The `survivors` get exact clocks and fault-free disks. The other replicas never start.
+    pub fn after_outage(
+        &self,
+        survivors: &[Node],
+        choices: &mut dyn Choices,
+    ) -> (Self, Vec<(Node, PowerReport)>) {
+        let mut losses = Vec::new();
+        let machines = self.iter().map(|(node, original)| {
+            let survives = survivors.contains(&node);
+            let disk = if survives {
+                let mut disk = original.disk.clone();
+                let no_fault = FaultAt::nobody(node.0.into());
+                losses.push((node, disk.lose_power(Keep::Nothing, choices, no_fault)));
+                disk.set_full(false);
+                disk.set_misdirecting(None);
+                disk
+            } else {
+                Disk::formatted(&[], 0)
+            };
+            let clock = Clock::new(plan::Clock::default(), Clocks::ANY);
+            let mut machine = Machine::with_disk(disk, clock);
+            machine.boot = original.boot;
+            machine.banished = !survives;
+            machine
+        });
+        (Self::new(machines.collect()), losses)
+    }
+
+    /// Returns an independent copy, or `None` if a process cannot be copied.
+    pub fn fork(&self) -> Option<Self> {
+        let machines = self.machines.iter().map(Machine::fork);
+        Some(Self {
+            past_bug_counts: self.past_bug_counts,
+            ..Self::new(machines.collect::<Option<_>>()?)
+        })
+    }
+
+    pub const fn count(&self) -> usize {
+        self.machines.len()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (Node, &Machine)> {
+        (0..).map(Node).zip(&self.machines)
+    }
+
+    pub fn iter_mut(&mut self) -> impl Iterator<Item = &mut Machine> {
+        self.machines.iter_mut()
+    }
+
+    /// Drops the process of `node`, and keeps its injected-bug counts.
+    pub fn drop_process(&mut self, node: Node) {
+        if let Some(process) = &self[node].process {
+            self.past_bug_counts = self.past_bug_counts.plus(&**process);
+        }
+        self[node].clear();
+    }
+
+    /// Returns the injected-bug counts of all past and present processes.
+    pub fn bug_counts(&self) -> BugCounts {
+        let processes = self.machines.iter().filter_map(|it| it.process.as_deref());
+        processes.fold(self.past_bug_counts, |sum, process| sum.plus(process))
+    }
+
+    /// Drops each process that panics when it is queried. Returns whether there was such a process.
+    pub fn drop_poisoned_processes(&mut self) -> bool {
+        let is_poisoned = |process: &mut Box<dyn Process>| {
+            caught(|| (process.bug(), process.accounted_bytes())).is_err()
+        };
+        let mut dropped = false;
+        for machine in &mut self.machines {
+            if let Some(process) = machine.process.take_if(is_poisoned) {
+                let _ = caught(|| drop(process));
+                dropped = true;
+            }
+        }
+        dropped
+    }
+
+    /// Returns whether all of `nodes` have finished their recovery and are not paused.
+    pub fn are_serving(&self, nodes: &[Node]) -> bool {
+        nodes.iter().all(|node| self[*node].is_serving())
+    }
+
+    /// Returns the first replica whose deadline is at or before `now`.
+    pub fn first_overdue(&self, now: Instant) -> Option<Node> {
+        let is_overdue = |machine: &Machine| machine.is_deadline_due(machine.clock.now(now));
+        let (node, _) = self.iter().find(|(_, machine)| is_overdue(machine))?;
+        Some(node)
+    }
+
+    /// Returns the replicas that have halted because they found their disk corrupt.
+    pub fn halted_on_corruption(&self) -> impl Iterator<Item = Node> {
+        self.iter()
+            .filter(|(_, machine)| machine.state == State::Halted { damaged: true })
+            .map(|(node, _)| node)
+    }
+
+    /// Names the replicas that received a `NoSpace` error within the last second, if any did.
+    pub fn describe_full_disks(&self, now: Instant) -> Option<String> {
+        let full = self.iter().filter(|(_, it)| it.io.was_full_recently(now));
+        let names: Vec<String> = full.map(|(node, _)| node.to_string()).collect();
+        (!names.is_empty()).then(|| format!("the disk is full on {}", names.join(", ")))
+    }
+
+    /// Returns the bytes of memory that each replica's process and disk account for.
+    fn memory_by_replica(&self) -> impl Iterator<Item = (Node, u64)> {
+        self.iter().map(|(node, machine)| {
+            let process = machine.process.as_ref();
+            let process_bytes = process.map_or(0, |process| process.accounted_bytes());
+            (node, machine.disk.accounted_bytes() + process_bytes)
+        })
+    }
+
+    /// Returns the replica that accounts for the most memory, and its bytes.
+    pub fn largest_by_memory(&self) -> Option<(Node, u64)> {
+        self.memory_by_replica().max_by_key(|(_, bytes)| *bytes)
+    }
+
+    pub fn accounted_bytes(&self) -> u64 {
+        self.memory_by_replica().map(|(_, bytes)| bytes).sum()
+    }
+}

@@ -1,0 +1,135 @@
+//! The faults that act on a replica's disk operations, and the decision whether an operation fails.
+
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::time::{Instant, Span};
+use synod_port::files::DiskError;
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+
+use crate::world::context::Context;
+use crate::world::disk::{Fate, Ticket};
+use crate::world::due::{OpKind, PendingDiskOp};
+use crate::world::leftover::RETRIED_WITHIN;
+
+/// The combined effect of all active faults on one disk.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct DiskFaults {
+    pub sync: Vec<FailureRate>,
+    pub write: Vec<FailureRate>,
+    pub read: Vec<FailureRate>,
+    pub full: bool,
+    /// The latency added to every operation.
+    pub slow: Span,
+    /// Whether no operation completes.
+    pub stalled: bool,
+    pub late_writes: Option<LateWrites>,
+}
+
+/// A fault that fails each operation of one kind with a probability of `ppm` parts per million.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct FailureRate {
+    pub fault: FaultNumber,
+    pub ppm: u32,
+}
+
+/// An active `late-writes` fault.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct LateWrites {
+    pub fault: FaultNumber,
+    pub max_delay: Span,
+}
+
+/// The result that an override or a crash point has fixed for a pending operation.
+#[derive(Clone, Copy, Debug)]
+struct ForcedResult {
+    ticket: Ticket,
+    fails: bool,
+}
+
+/// The active faults of one disk, and their consequences for its operations.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct DiskFaultState {
+    pub faults: DiskFaults,
+    /// Operations that would have completed during a `disk-stall` fault.
+    pub stalled: Vec<PendingDiskOp>,
+    forced: Vec<ForcedResult>,
+    /// The time at which the process last received an `Io` or `NoSpace` error.
+    last_error_at: Option<Instant>,
+    /// The time at which the process last received a `NoSpace` error.
+    out_of_space_at: Option<Instant>,
+}
+
+impl DiskFaultState {
+    /// Makes a pending operation fail or succeed, regardless of the failure rates.
+    pub fn force_result(&mut self, ticket: Ticket, fails: bool) {
+        self.forced.push(ForcedResult { ticket, fails });
+    }
+
+    /// Returns the pending operation whose result was forced last.
+    pub fn last_forced(&self) -> Option<Ticket> {
+        self.forced.last().map(|forced| forced.ticket)
+    }
+
+    /// Forgets the operations of a process that has ended.
+    pub fn forget_pending_operations(&mut self) {
+        self.forced.clear();
+        self.stalled.clear();
+    }
+
+    /// Decides whether `op` fails. Also returns the responsible fault.
+    #[inline]
+    pub fn decide(&mut self, ctx: &mut Context<'_>, op: &PendingDiskOp) -> (Fate, FaultAt) {
+        // Draw even for a forced result, so that later draws do not shift.
+        let failed_by = self.draw_failure(ctx, op.node, op.kind);
+        let position = self.forced.iter().position(|it| it.ticket == op.ticket);
+        let forced = position.map(|index| self.forced.swap_remove(index).fails);
+        let no_fault = FaultAt::nobody(op.node.0.into());
+        if forced.unwrap_or(failed_by.is_some()) {
+            (Fate::Fail(DiskError::Io), failed_by.unwrap_or(no_fault))
+        } else {
+            (Fate::Ok, no_fault)
+        }
+    }
+
+    /// Returns the first fault that fails an operation of `kind`. Every applicable fault draws, so
+    /// that removing one fault from the plan does not change the decisions of the others.
+    #[inline]
+    fn draw_failure(&self, ctx: &mut Context<'_>, node: Node, kind: OpKind) -> Option<FaultAt> {
+        let (topic, rates) = match kind {
+            OpKind::Sync | OpKind::SyncNames => (Topic::SyncFailure, &self.faults.sync),
+            OpKind::Write | OpKind::Name => (Topic::WriteFailure, &self.faults.write),
+            OpKind::Read | OpKind::List => (Topic::ReadFailure, &self.faults.read),
+        };
+        let mut first = None;
+        for rate in rates {
+            let source = FaultAt::node(rate.fault, node.0.into());
+            ctx.choices.about(Matter::Fault(source));
+            if ctx.choices.chance(Label::fault(topic, source), rate.ppm) {
+                ctx.fault_counts.credit(rate.fault);
+                first = first.or(Some(source));
+            }
+        }
+        first
+    }
+
+    /// Records that the process receives `error` at time `now`.
+    pub fn record_error(&mut self, error: DiskError, now: Instant) {
+        if matches!(error, DiskError::Io | DiskError::NoSpace) {
+            self.last_error_at = Some(now);
+        }
+        if error == DiskError::NoSpace {
+            self.out_of_space_at = Some(now);
+        }
+    }
+
+    /// Returns whether the process may still be retrying a failed operation.
+    pub fn failed_recently(&self, now: Instant) -> bool {
+        self.last_error_at
+            .is_some_and(|time| now - time < RETRIED_WITHIN)
+    }
+
+    /// Returns whether the process received a `NoSpace` error within the last second.
+    pub fn was_full_recently(&self, now: Instant) -> bool {
+        self.out_of_space_at
+            .is_some_and(|time| now - time < RETRIED_WITHIN)
+    }
+}

@@ -1,0 +1,145 @@
+//! The description of a fault in the event log.
+
+use std::fmt::{self, Display, Formatter};
+
+use synod_adapter::time::Span;
+use synod_scenario::fault::{Fault, LinkFault, MessageFault};
+use synod_scenario::units::{Drift, Offset, Rate, Time, Unit, tell};
+use synod_scenario::value::name;
+
+use super::Active;
+use crate::world::due::Port;
+use crate::world::network::partition::between;
+
+impl Active {
+    /// What a person is told of it, among so many replicas.
+    pub const fn told(&self, replicas: u16) -> Told<'_> {
+        Told {
+            fault: self,
+            replicas,
+        }
+    }
+}
+
+/// What a fault is, whom it strikes, and how hard. That is made only for those who read it.
+pub(crate) struct Told<'a> {
+    fault: &'a Active,
+    replicas: u16,
+}
+
+impl Display for Told<'_> {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Self {
+            fault: it,
+            replicas,
+        } = self;
+        let list = |ports: &[Port]| list(ports, *replicas);
+        let ends = || format!(" from{} to{}", list(&it.from), list(&it.to));
+        let whom = || it.nodes.iter().map(|node| format!(" {node}")).collect();
+        let (whom, how) = match &it.fault {
+            Fault::Partition(_) => (sides(&it.cuts, *replicas), String::new()),
+            Fault::Links { fault, .. } => match fault {
+                LinkFault::Clog => (ends(), String::new()),
+                LinkFault::Slow(by) => (ends(), longer(*by)),
+            },
+            Fault::Messages { aim, fault } => {
+                let kinds = aim.kinds.iter().map(|kind| format!(" {kind}"));
+                let nth = aim
+                    .nth
+                    .map_or_else(String::new, |nth| format!(" number {nth}"));
+                let what = kinds.collect::<String>() + &nth + &ends();
+                match fault {
+                    MessageFault::Lose(ppm)
+                    | MessageFault::Corrupt(ppm)
+                    | MessageFault::Duplicate { ppm, .. } => (what, of::<Rate>("at", *ppm)),
+                    MessageFault::Delay(by) => (what, longer(*by)),
+                    MessageFault::HoldBack(until) => (what, format!(" until {}", name(*until))),
+                }
+            }
+            Fault::SyncFailure { ppm, .. }
+            | Fault::WriteFailure { ppm, .. }
+            | Fault::ReadFailure { ppm, .. } => (whom(), of::<Rate>("at", *ppm)),
+            Fault::SlowDisk { by, .. } | Fault::SlowCpu { by, .. } => (whom(), longer(*by)),
+            Fault::LateWrites { by, .. } => (whom(), format!(" by up to {by}")),
+            Fault::ClockJump { by, .. } => (whom(), of::<Offset>("by", *by)),
+            Fault::ClockDrift { ppm, .. } => (whom(), of::<Drift>("at", *ppm)),
+            Fault::PowerLoss { keep, .. } => (whom(), format!(" keeps {}", name(*keep))),
+            Fault::BitRot { spots, .. } | Fault::SectorError { spots, .. } => {
+                (whom(), format!(" in {} sectors", spots.sectors))
+            }
+            Fault::Suspend(_) => (whom(), " with its clocks".to_owned()),
+            Fault::Kill { .. }
+            | Fault::Campaign(_)
+            | Fault::Snapshot(_)
+            | Fault::Pause(_)
+            | Fault::DiskFull(_)
+            | Fault::DiskStall(_)
+            | Fault::MisdirectedWrite(_)
+            | Fault::DiskLoss(_)
+            | Fault::Before(..) => (whom(), String::new()),
+        };
+        write!(f, "{}{whom}{how}", it.fault.kind())
+    }
+}
+
+fn list(ports: &[Port], replicas: u16) -> String {
+    let names = ports
+        .iter()
+        .map(|port| format!(" {}", port.endpoint(replicas)));
+    names.collect()
+}
+
+fn longer(by: Span) -> String {
+    of::<Time>("by", i64::try_from(by.0).unwrap_or(i64::MAX))
+}
+
+fn of<U: Unit>(word: &str, amount: impl Into<i64>) -> String {
+    format!(" {word} {}", tell::<U>(amount.into()))
+}
+
+/// The sides of a partition, as in ` r1 | r2 r3`; where there are none, the links that are cut.
+fn sides(cuts: &[(Port, Port)], replicas: u16) -> String {
+    let is_cut = |from: Port, to: Port| cuts.contains(&(from, to));
+    let mut ports: Vec<Port> = cuts.iter().flat_map(|(from, to)| [*from, *to]).collect();
+    ports.sort_unstable();
+    ports.dedup();
+    let mut sides: Vec<Vec<Port>> = Vec::new();
+    for port in ports {
+        let together = |other: &Port| !is_cut(port, *other) && !is_cut(*other, port);
+        match sides.iter_mut().find(|side| side.iter().all(together)) {
+            Some(side) => side.push(port),
+            None => sides.push(vec![port]),
+        }
+    }
+    let between = between(&sides, u8::try_from(replicas).expect("at most 9 replicas"));
+    if between.len() == cuts.len() && between.iter().all(|(from, to)| is_cut(*from, *to)) {
+        let sides: Vec<_> = sides.iter().map(|side| list(side, replicas)).collect();
+        return sides.join(" |");
+    }
+    let links = cuts.iter().map(|(from, to)| {
+        let [from, to] = [from, to].map(|port| port.endpoint(replicas));
+        format!(" {from} to {to}")
+    });
+    links.collect::<Vec<_>>().join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_partition_has_its_sides_and_other_cuts_their_links() {
+        let told = |cuts: &[(u16, u16)]| {
+            let cuts = cuts.iter().map(|(from, to)| (Port(*from), Port(*to)));
+            sides(&cuts.collect::<Vec<_>>(), 3)
+        };
+        let both = |pairs: &[(u16, u16)]| -> Vec<_> {
+            let ways = pairs.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]);
+            ways.collect()
+        };
+        assert_eq!(told(&both(&[(0, 1), (0, 2)])), " r1 | r2 r3");
+        let with_clients = both(&[(0, 1), (0, 2), (0, 4), (3, 1), (3, 2)]);
+        assert_eq!(told(&with_clients), " r1 c1 | r2 r3 c2");
+        assert_eq!(told(&[(0, 1), (0, 2)]), " r1 to r2, r1 to r3");
+    }
+}

@@ -1,0 +1,111 @@
+//! The failure messages of script expectations.
+//!
+//! The shrinker takes the text before the first `;` as the identity of the failure, so observations
+//! that may change while shrinking come after a `;`.
+
+use synod_adapter::ids::{Client, Node};
+use synod_adapter::time::Span;
+use synod_check::trace::event::Outcome;
+use synod_linearizability::history::operation::{Return, Text};
+use synod_scenario::asking::Slots;
+use synod_scenario::fault::Who;
+use synod_scenario::plan::Expectation;
+
+use super::audit::listed;
+
+/// The state that was found when an expectation failed.
+pub(super) enum Observed<'a> {
+    /// The expectation says it all.
+    Nothing,
+    /// The result of the last read, or `None` if the key was absent.
+    Value(Option<&'a Text>),
+    /// A description of each replica that is down or behind.
+    Behind(Vec<String>),
+    /// The number of committed slots that the replica lacks.
+    Lag(u64),
+    /// The number of acknowledged operations.
+    Operations(u64),
+    /// The most recent leader.
+    Leader(Option<Node>),
+}
+
+/// Returns the message for an `expect` step whose condition does not hold.
+pub(super) fn unmet(
+    expectation: &Expectation,
+    within: Option<Span>,
+    throughout: Option<Span>,
+    observed: &Observed<'_>,
+) -> String {
+    let period = match (within, throughout) {
+        (_, Some(span)) => format!(" throughout {span}"),
+        (Some(span), None) => format!(" within {span}"),
+        (None, None) => String::new(),
+    };
+    let observed = match observed {
+        Observed::Nothing => String::new(),
+        Observed::Value(value) => format!("; it is {}", quoted(*value)),
+        Observed::Behind(replicas) => format!("; {}", replicas.join(", ")),
+        Observed::Lag(slots) => format!("; it lacks {slots}"),
+        Observed::Operations(count) => format!("; {count} were answered"),
+        Observed::Leader(Some(leader)) => format!("; the last to lead is {leader}"),
+        Observed::Leader(None) => "; nobody has led".to_owned(),
+    };
+    format!("expected {}{period}{observed}", describe(expectation))
+}
+
+/// Returns the message for a value expectation whose key could never be read.
+pub(super) fn never_read(expectation: &Expectation) -> String {
+    format!("expected {}; no read was answered", describe(expectation))
+}
+
+/// Returns the message for an `invoke` step whose operation had none of the expected outcomes.
+pub(super) fn unexpected_outcome(client: Client, outcome: &Outcome) -> String {
+    let actual = match outcome {
+        Outcome::Ok { result, .. } => match result {
+            Return::Done => "ok".to_owned(),
+            Return::Value(value) => format!("ok with {}", quoted(value.as_ref())),
+            Return::Mismatch(value) => format!("a mismatch with {}", quoted(value.as_ref())),
+        },
+        Outcome::Fail => "refused".to_owned(),
+        Outcome::Unknown => "timeout".to_owned(),
+    };
+    format!("the operation of {client} ended as {actual}")
+}
+
+fn describe(expectation: &Expectation) -> String {
+    match expectation {
+        Expectation::Leader(among) => format!("a leader among {}", replicas(among)),
+        Expectation::NoLeader(among) => format!("no leader among {}", replicas(among)),
+        Expectation::Value { key, is } => {
+            format!("{} to be {}", quoted(Some(key)), quoted(is.as_ref()))
+        }
+        Expectation::CaughtUp(target) => format!("{} to be caught up", replicas(target)),
+        Expectation::Halted(target) => format!("{} to have halted", replicas(target)),
+        Expectation::Ready(target) => format!("{} to be ready", replicas(target)),
+        Expectation::Operations(count) => format!("{count} operations to be answered"),
+        Expectation::Lag { node, slots } => {
+            format!("{node} to lack {} chosen slots", Slots::shown(*slots))
+        }
+    }
+}
+
+fn replicas(target: &Who) -> String {
+    let role = match target {
+        Who::Nodes(nodes) => return listed(nodes),
+        Who::All => "all",
+        Who::Leader => "the leader",
+        Who::Others => "the others",
+        Who::Follower => "a follower",
+        Who::Acknowledgers(_) => "the acknowledgers",
+        Who::Laggards(_) => "the laggards",
+        Who::LastHolder => "the last holder",
+    };
+    role.to_owned()
+}
+
+fn quoted(value: Option<&Text>) -> String {
+    value.map_or_else(
+        || "absent".to_owned(),
+        |value| format!("{:?}", String::from_utf8_lossy(value)),
+    )
+}

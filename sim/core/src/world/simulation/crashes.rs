@@ -1,0 +1,309 @@
+//! Process kills, power losses and disk losses.
+
+use std::fmt::Display;
+
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::Output;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::Boundary;
+
+use super::DynSimulation;
+use crate::world::digest::Mark;
+use crate::world::disk::{Kept, Lost, PowerReport};
+use crate::world::due::Due;
+use crate::world::machine::{CrashTrigger, Death, PendingCrash, RecoveryCrashes, State};
+use crate::world::tally::Effect;
+
+/// A pending crash whose trigger has fired in the current step.
+#[derive(Clone, Copy)]
+pub(super) struct TriggeredCrash {
+    kind: Death,
+    fault: FaultNumber,
+    effect: Effect,
+}
+
+impl DynSimulation<'_> {
+    /// Crashes `node` now or arms a crash, as `boundary` specifies. `hold` is the fault's duration.
+    pub(super) fn inject_crash(
+        &mut self,
+        node: Node,
+        kind: Death,
+        boundary: &Boundary,
+        fault: FaultNumber,
+        hold: Option<Span>,
+    ) {
+        let machine = &mut self.machines[node];
+        let pending = |trigger| PendingCrash {
+            kind,
+            fault,
+            trigger,
+        };
+        match boundary {
+            Boundary::Now => {
+                self.check_for_leaked_files(node);
+                self.crash_until_fault_ends(node, kind, fault);
+            }
+            Boundary::InStep if machine.state == State::Up => {
+                machine.pending_crashes.push(pending(CrashTrigger::InStep));
+            }
+            Boundary::InStep => self.crash_until_fault_ends(node, kind, fault),
+            Boundary::Before(moment) => {
+                let trigger = CrashTrigger::Before(moment.clone());
+                machine.pending_crashes.push(pending(trigger));
+            }
+            Boundary::InRecovery { deaths } => {
+                let trigger = CrashTrigger::InRecovery(RecoveryCrashes {
+                    remaining: *deaths,
+                    operations_left: None,
+                    restart_after: hold,
+                });
+                machine.pending_crashes.retain(|it| !it.is_in_recovery());
+                machine.pending_crashes.push(pending(trigger));
+                if machine.runs() {
+                    self.crash_until_fault_ends(node, kind, fault);
+                }
+            }
+        }
+    }
+
+    /// Returns the pending crash that fires earliest among `outputs`, and removes the outputs that
+    /// would follow the crash.
+    #[inline]
+    pub(super) fn truncate_at_pending_crash(
+        &mut self,
+        node: Node,
+        outputs: &mut Vec<Output>,
+    ) -> Option<TriggeredCrash> {
+        let mut earliest: Option<(usize, TriggeredCrash)> = None;
+        for crash in &self.machines[node].pending_crashes {
+            let (position, effect) = match &crash.trigger {
+                CrashTrigger::InStep if !outputs.is_empty() => {
+                    let source = FaultAt::node(crash.fault, node.0.into());
+                    self.ctx.choices.about(Matter::Fault(source));
+                    let label = Label::fault(Topic::DeathInStep, source);
+                    let position = self.ctx.choices.draw(label, outputs.len() as u64 + 1);
+                    (usize::try_from(position).ok(), Effect::DiedInStep)
+                }
+                CrashTrigger::Before(moment) => {
+                    let matches = |output| self.matches_trigger(node, output, moment);
+                    (outputs.iter().position(matches), Effect::DiedAtMoment)
+                }
+                CrashTrigger::InStep | CrashTrigger::InRecovery(_) => continue,
+            };
+            if let Some(position) = position
+                && earliest.is_none_or(|(first, _)| position < first)
+            {
+                let triggered = TriggeredCrash {
+                    kind: crash.kind,
+                    fault: crash.fault,
+                    effect,
+                };
+                earliest = Some((position, triggered));
+            }
+        }
+        let (position, crash) = earliest?;
+        outputs.truncate(position);
+        Some(crash)
+    }
+
+    pub(super) fn crash_in_step(&mut self, node: Node, crash: TriggeredCrash) {
+        self.ctx.count_effect(crash.effect, node);
+        let pending = &mut self.machines[node].pending_crashes;
+        pending.retain(|other| other.fault != crash.fault);
+        self.crash_until_fault_ends(node, crash.kind, crash.fault);
+    }
+
+    /// Executes the pending crash during recovery, and arms the next crash of its series.
+    pub(super) fn crash_in_recovery(&mut self, node: Node) {
+        let pending = &mut self.machines[node].pending_crashes;
+        let index = pending.iter().position(PendingCrash::is_in_recovery);
+        let Some(PendingCrash {
+            kind,
+            fault,
+            trigger: CrashTrigger::InRecovery(series),
+        }) = index.map(|index| pending.swap_remove(index))
+        else {
+            return;
+        };
+        self.ctx.count_effect(Effect::DiedInRecovery, node);
+        self.crash_until_fault_ends(node, kind, fault);
+        if series.remaining > 1 {
+            let trigger = CrashTrigger::InRecovery(RecoveryCrashes {
+                remaining: series.remaining - 1,
+                operations_left: None,
+                ..series
+            });
+            self.machines[node].pending_crashes.push(PendingCrash {
+                kind,
+                fault,
+                trigger,
+            });
+        }
+        if let Some(downtime) = series.restart_after {
+            self.ctx
+                .schedule_after(downtime.max(Span(1)), Due::Boot { node, fault });
+        }
+    }
+
+    /// Crashes `node`, and keeps it down at least until `fault` ends.
+    fn crash_until_fault_ends(&mut self, node: Node, kind: Death, fault: FaultNumber) {
+        self.crash(node, kind, kind.surviving_data().into(), fault, Some(fault));
+    }
+
+    /// Crashes `node` for the simulator's own purposes. No fault keeps it down or restarts it.
+    pub(super) fn crash_without_fault(&mut self, node: Node, kind: Death) {
+        let surviving = kind.surviving_data().into();
+        self.crash(node, kind, surviving, FaultNumber::NONE, None);
+    }
+
+    /// Crashes `node`. A power loss affects the disk even if no process is running.
+    ///
+    /// `surviving` selects the unsynced data that survives, and `fault` keys the random decisions
+    /// about that data. The replica stays down at least until the fault `down_until` ends.
+    pub(super) fn crash(
+        &mut self,
+        node: Node,
+        kind: Death,
+        surviving: Kept<'_>,
+        fault: FaultNumber,
+        down_until: Option<FaultNumber>,
+    ) {
+        let was_running = self.take_down(node, down_until);
+        if was_running {
+            self.ctx.fault_counts.credit(fault);
+        }
+        self.ctx.recently_disrupted = true;
+        let source = FaultAt::node(fault, node.0.into());
+        match kind {
+            Death::Kill if was_running => self.apply_kill(node, surviving, source),
+            Death::Kill => {}
+            Death::Power(_) => {
+                let report = self.apply_power_loss(node, surviving, source);
+                if was_running {
+                    self.ctx.count_effect(Effect::PowerLoss, node);
+                } else if report.lost_sectors + report.lost_names + report.returned_names > 0 {
+                    self.ctx.fault_counts.credit(fault);
+                }
+                self.count_lost_data(node, &report);
+            }
+        }
+    }
+
+    /// Ends the process of `node`, and adds `down_until` to the faults that keep it down. Returns
+    /// whether there was a process.
+    fn take_down(&mut self, node: Node, down_until: Option<FaultNumber>) -> bool {
+        let was_running = self.machines[node].runs();
+        if was_running {
+            self.end_process(node, State::Down);
+        }
+        let machine = &mut self.machines[node];
+        if machine.state == State::Down {
+            machine.downed_by.extend(down_until);
+            // This crash also stands for those that were waiting for the next step.
+            let preempted = machine.pending_crashes.extract_if(.., |it| it.is_in_step());
+            machine.downed_by.extend(preempted.map(|crash| crash.fault));
+        }
+        was_running
+    }
+
+    /// Applies a kill to the disk operations that are in flight.
+    fn apply_kill(&mut self, node: Node, surviving: Kept<'_>, source: FaultAt) {
+        self.schedule_late_writes(node);
+        let disk = &mut self.machines[node].disk;
+        let report = disk.kill_keeping(surviving, &mut *self.ctx.choices, source);
+        let torn = report.torn_writes;
+        self.ctx
+            .mix_digest(Mark::Killed, node.0.into(), torn.into());
+        self.ctx.emit(&Event::Killed(node));
+        // The heal kills the replicas outside the core, which is not a fault.
+        if !self.nemesis.is_healed() {
+            self.ctx.count_effect(Effect::Kill, node);
+        }
+        self.count_torn_writes(node, torn);
+    }
+
+    /// Under a `late-writes` fault, schedules the writes that the killed process has in flight.
+    fn schedule_late_writes(&mut self, node: Node) {
+        let machine = &mut self.machines[node];
+        let Some(late) = machine.io.faults.late_writes else {
+            return;
+        };
+        let source = FaultAt::node(late.fault, node.0.into());
+        let label = Label::fault(Topic::KillKeep, source);
+        let range = late.max_delay.0.saturating_add(1);
+        for (ticket, file) in machine.disk.detach_writes() {
+            self.ctx.choices.about(Matter::Fault(source));
+            let delay = Span(self.ctx.choices.draw(label, range));
+            self.ctx.schedule_after(delay, Due::LateWrite(node, ticket));
+            let detail = format_args!("a write to {file} lands {delay} after the kill");
+            self.ctx
+                .count_storage_effect(Effect::LateWrites, node, detail);
+        }
+    }
+
+    /// Applies a power loss to the disk, and publishes the new durable state.
+    fn apply_power_loss(
+        &mut self,
+        node: Node,
+        surviving: Kept<'_>,
+        source: FaultAt,
+    ) -> PowerReport {
+        let disk = &mut self.machines[node].disk;
+        let report = disk.lose_power(surviving, &mut *self.ctx.choices, source);
+        let sectors = u64::from(report.lost_sectors) << 32 | u64::from(report.kept_sectors);
+        self.ctx.mix_digest(Mark::PowerLost, node.0.into(), sectors);
+        self.ctx.emit(&Event::PowerLost(node));
+        if let Some(durability) = &mut self.trackers.durability {
+            durability.power_lost(node);
+        }
+        // Data that survives a power loss is durable, even if it was never synced.
+        self.publish_durable_names(node);
+        for survived in &report.survived {
+            self.publish_durable_sectors(node, survived);
+        }
+        report
+    }
+
+    /// Counts and traces the data that a power loss has destroyed.
+    pub(super) fn count_lost_data(&mut self, node: Node, report: &PowerReport) {
+        self.count_torn_writes(node, report.torn_writes + report.under_way.torn_writes);
+        let (sectors, names) = (Lost(&report.sectors), Lost(&report.names));
+        self.count_losses(Effect::LostSectors, node, report.lost_sectors, &sectors);
+        let reverted_names = report.lost_names + report.returned_names;
+        self.count_losses(Effect::LostNames, node, reverted_names, &names);
+    }
+
+    fn count_torn_writes(&mut self, node: Node, count: u32) {
+        self.count_losses(Effect::TornWrite, node, count, &count);
+    }
+
+    /// Adds `count` to the counter of `effect`, with a single line in the event log.
+    fn count_losses(&mut self, effect: Effect, node: Node, count: u32, detail: &dyn Display) {
+        if count > 0 {
+            self.ctx
+                .count_storage_effect(effect, node, format_args!("{detail}"));
+            self.ctx.counters.effects[effect as usize] += u64::from(count - 1);
+        }
+    }
+
+    /// Ends the process of `node`, and replaces its disk by an empty one.
+    pub(super) fn lose_disk(&mut self, node: Node, fault: FaultNumber) {
+        self.take_down(node, Some(fault));
+        if !self.machines[node].disk.lose_everything() {
+            return;
+        }
+        self.ctx.fault_counts.credit(fault);
+        self.storage_checks.injected.lost(node, self.ctx.now);
+        if let Some(durability) = &mut self.trackers.durability {
+            durability.lost(node);
+        }
+        self.ctx.mix_digest(Mark::DiskLost, node.0.into(), 0);
+        self.ctx.emit(&Event::PowerLost(node));
+        self.publish_durable_names(node);
+        let detail = format_args!("all that was on it");
+        self.ctx
+            .count_storage_effect(Effect::DiskLoss, node, detail);
+    }
+}

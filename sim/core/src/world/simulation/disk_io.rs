@@ -1,0 +1,222 @@
+//! Disk operations, from submission to completion.
+
+use synod_adapter::ids::Node;
+use synod_adapter::process::Input;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_port::files::{DiskError, DiskOk, DiskOp, FileName, OpId};
+use synod_scenario::choices::overrides::Treatment;
+use synod_scenario::choices::{Label, Matter, Topic};
+
+use super::DynSimulation;
+use crate::world::digest::{Digest, Mark};
+use crate::world::disk::{Fate, Synced};
+use crate::world::due::{Due, OpKind, PendingDiskOp};
+use crate::world::machine::{State, Waiting};
+use crate::world::tally::Effect;
+
+impl DynSimulation<'_> {
+    /// Submits an operation to the disk of `node`, and schedules its completion.
+    pub(super) fn submit_disk_op(&mut self, node: Node, id: OpId, request: DiskOp) {
+        let (kind, content) = classify(&request);
+        let parties = digest_parties(node, kind);
+        self.ctx
+            .mix_digest(Mark::DiskSubmitted, parties, content ^ id.0);
+        if let Some(windows) = &mut self.crash_points.windows {
+            windows.submitted(node, id, &request);
+        }
+        let machine = &mut self.machines[node];
+        let op = PendingDiskOp {
+            node,
+            boot: machine.boot,
+            ticket: machine.disk.submit(request),
+            id,
+            kind,
+        };
+        if self.crash_points.fails(id) {
+            machine.io.force_result(op.ticket, true);
+        }
+        let latency = self.decide_disk_latency(&op);
+        self.ctx.schedule_after(latency, Due::Disk(op));
+    }
+
+    /// Draws the latency of `op`, and applies `slow-disk` faults and overrides.
+    fn decide_disk_latency(&mut self, op: &PendingDiskOp) -> Span {
+        let (topic, distribution) = if matches!(op.kind, OpKind::Sync | OpKind::SyncNames) {
+            self.ctx.counters.costs.syncs += 1;
+            (Topic::DiskSync, self.config.plan.disk.sync)
+        } else {
+            (Topic::DiskAccess, self.config.plan.disk.access)
+        };
+        let disk = op.node.0.into();
+        self.ctx.choices.about(Matter::Disk(disk));
+        let slowdown = self.machines[op.node].io.faults.slow;
+        let latency = self.ctx.draw_span(Label::of(topic, disk), distribution) + slowdown;
+        if let Some(forced) = self.apply_disk_override(op, latency) {
+            return forced;
+        }
+        if slowdown > Span(0) {
+            self.ctx.count_effect(Effect::SlowDisk, op.node);
+        }
+        latency
+    }
+
+    /// Records the `drawn` latency if decisions are recorded, and applies the override that names
+    /// `op`, if there is one. Returns the latency that the override forces.
+    fn apply_disk_override(&mut self, op: &PendingDiskOp, drawn: Span) -> Option<Span> {
+        let operation = op.kind.operation()?;
+        let decision = Treatment {
+            takes: Some(drawn),
+            fails: None,
+        };
+        self.ctx
+            .overrides
+            .keep_treatment(op.node, operation, decision);
+        let forced = self.ctx.overrides.of_operation(op.node, operation)?;
+        self.ctx.count_effect(Effect::Override, op.node);
+        if let Some(fails) = forced.fails {
+            self.machines[op.node].io.force_result(op.ticket, fails);
+        }
+        forced.takes
+    }
+
+    /// Completes `op` and passes its result to the process, unless the process has ended or the
+    /// disk is stalled.
+    pub(super) fn on_disk_completion(&mut self, op: PendingDiskOp) {
+        let node = op.node;
+        let machine = &mut self.machines[node];
+        if machine.boot != op.boot || !machine.runs() {
+            return;
+        }
+        if machine.io.faults.stalled {
+            machine.io.stalled.push(op);
+            return self.ctx.count_effect(Effect::DiskStall, node);
+        }
+        let result = self.complete_disk_op(&op);
+        let machine = &mut self.machines[node];
+        if machine.state == State::Paused {
+            machine.keep(Waiting::Disk(op.id, result), self.ctx.now);
+            self.ctx.count_effect(Effect::Pause, node);
+        } else if machine.queues() {
+            self.enqueue(node, Waiting::Disk(op.id, result));
+        } else {
+            self.step(node, Input::Disk { op: op.id, result });
+        }
+    }
+
+    /// Performs `op` on the disk, and records its consequences.
+    #[inline]
+    fn complete_disk_op(&mut self, op: &PendingDiskOp) -> Result<DiskOk, DiskError> {
+        let node = op.node;
+        if let Some(windows) = &mut self.crash_points.windows {
+            windows.completed(node, op.id);
+        }
+        let machine = &mut self.machines[node];
+        let (fate, source) = machine.io.decide(&mut self.ctx, op);
+        let choices = &mut *self.ctx.choices;
+        let completion = machine.disk.complete(op.ticket, fate, choices, source);
+        let content = match &completion.result {
+            // The data follows from the writes and the corruption, which the digest already has.
+            Ok(DiskOk::Data(data)) => data.len() as u64,
+            Ok(_) => 1,
+            Err(error) => 2 + *error as u64,
+        };
+        let parties = digest_parties(node, op.kind);
+        self.ctx
+            .mix_digest(Mark::DiskCompleted, parties, content ^ op.id.0);
+        if let Some(synced) = &completion.synced {
+            self.publish_durable_sectors(node, synced);
+        }
+        if !completion.misdirected.is_empty() {
+            self.record_misdirected_write(node, &completion.misdirected);
+        }
+        let syncs_names = match op.kind {
+            OpKind::SyncNames => true,
+            OpKind::Sync => self.config.subject.disks().journaled,
+            _ => false,
+        };
+        match completion.result {
+            Ok(_) if syncs_names => self.publish_durable_names(node),
+            Err(error @ (DiskError::Io | DiskError::NoSpace)) => {
+                self.record_disk_error(op, error, fate);
+            }
+            _ => {}
+        }
+        completion.result
+    }
+
+    fn record_disk_error(&mut self, op: &PendingDiskOp, error: DiskError, fate: Fate) {
+        let effect = match (error, op.kind) {
+            (DiskError::NoSpace, _) => Effect::DiskFull,
+            (_, OpKind::Sync | OpKind::SyncNames) => Effect::SyncFailure,
+            (_, OpKind::Write | OpKind::Name) => Effect::WriteFailure,
+            (_, OpKind::Read | OpKind::List) => Effect::ReadFailure,
+        };
+        let injected = &mut self.storage_checks.injected;
+        injected.failed(op.node, effect == Effect::ReadFailure);
+        self.ctx.recently_disrupted = true;
+        self.ctx.emit(&Event::DiskFailed {
+            node: op.node,
+            what: op.kind.name(),
+            error,
+        });
+        // An unreadable sector was already counted when it was injected.
+        if fate != Fate::Ok || error == DiskError::NoSpace {
+            self.ctx.count_effect(effect, op.node);
+        }
+    }
+
+    /// Tells the durability tracker and the observer that sectors have become durable.
+    pub(super) fn publish_durable_sectors(&mut self, node: Node, synced: &Synced) {
+        let sectors = synced.sectors();
+        if let Some(durability) = &mut self.trackers.durability {
+            durability.synced(node, synced.file, &sectors);
+        }
+        self.ctx.emit(&Event::Synced {
+            node,
+            file: synced.file,
+            sectors: &sectors,
+        });
+    }
+
+    /// Tells the durability tracker and the observer which file names are durable.
+    pub(super) fn publish_durable_names(&mut self, node: Node) {
+        let names: Vec<FileName> = self.machines[node].disk.durable_names().collect();
+        if let Some(durability) = &mut self.trackers.durability {
+            durability.named(node, &names);
+        }
+        self.ctx.emit(&Event::NamesSynced {
+            node,
+            names: &names,
+        });
+    }
+}
+
+fn digest_parties(node: Node, kind: OpKind) -> u64 {
+    u64::from(node.0) << 8 | kind as u64
+}
+
+/// Returns the kind of `request`, and a hash of its arguments for the digest.
+fn classify(request: &DiskOp) -> (OpKind, u64) {
+    let hash = |file: &FileName, number: u64| {
+        Digest::content(file.as_bytes()).wrapping_add(number.wrapping_mul(0x9e37_79b9_7f4a_7c15))
+    };
+    match request {
+        DiskOp::List => (OpKind::List, 1),
+        DiskOp::Length(file) => (OpKind::Read, hash(file, 2)),
+        DiskOp::Read {
+            file,
+            offset,
+            length,
+        } => (OpKind::Read, hash(file, offset ^ u64::from(*length) << 40)),
+        DiskOp::Create(file) => (OpKind::Name, hash(file, 3)),
+        DiskOp::Write { file, offset, data } => {
+            (OpKind::Write, hash(file, *offset) ^ Digest::content(data))
+        }
+        DiskOp::Truncate { file, length } => (OpKind::Write, hash(file, *length)),
+        DiskOp::Rename { from, to } => (OpKind::Name, hash(from, 4) ^ hash(to, 5)),
+        DiskOp::Remove(file) => (OpKind::Name, hash(file, 6)),
+        DiskOp::Sync(file) => (OpKind::Sync, hash(file, 7)),
+        DiskOp::SyncDir => (OpKind::SyncNames, 8),
+    }
+}

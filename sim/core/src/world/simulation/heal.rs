@@ -1,0 +1,86 @@
+//! Ending many faults at once: a `heal` step of the script, and the end of the fault phase.
+
+use synod_adapter::ids::Node;
+use synod_scenario::fault::Outside;
+use synod_scenario::plan::Healing;
+
+use super::DynSimulation;
+use crate::world::due::Port;
+use crate::world::machine::Death;
+use crate::world::nemesis::{HEAL_RESTART, RunPhase};
+
+/// The cap on each background network fault rate after the fault phase, in parts per million.
+const HEALED_FAULT_RATE_PPM: u32 = 1000;
+
+impl DynSimulation<'_> {
+    /// Ends the faults in `scope`. [`Healing::All`] also restarts and resumes all replicas.
+    pub(super) fn heal(&mut self, scope: Healing) {
+        for machine in self.machines.iter_mut() {
+            if scope == Healing::All {
+                machine.pending_crashes.clear();
+            }
+            if scope != Healing::Network {
+                machine.disk.set_misdirecting(None);
+            }
+        }
+        for number in self.nemesis.ended_by(scope) {
+            self.end_fault(number);
+        }
+        if scope == Healing::All {
+            for node in self.config.replicas() {
+                self.resume(node);
+                let machine = &mut self.machines[node];
+                machine.comes_back = self.nemesis.is_healed() && machine.runs();
+                self.boot(node, HEAL_RESTART);
+            }
+        }
+    }
+
+    /// Ends all faults and restarts the `core`. The other replicas stay impaired as the plan says.
+    pub fn end_fault_phase(&mut self, core: &[Node]) {
+        self.nemesis.phase = RunPhase::Healed;
+        self.clients.stop();
+        // A late `campaign` would be a fault in the healed phase.
+        for machine in self.machines.iter_mut() {
+            machine.commands.clear();
+        }
+        let mut outsiders: Vec<Node> = self.config.replicas().collect();
+        outsiders.retain(|node| !core.contains(node));
+        if self.config.plan.heal.others == Outside::Gone {
+            for node in &outsiders {
+                self.machines[*node].pending_crashes.clear();
+                self.machines[*node].banished = true;
+                self.crash_without_fault(*node, Death::Kill);
+            }
+        }
+        self.heal(Healing::All);
+        self.network.calm(HEALED_FAULT_RATE_PPM);
+        self.ctx.choices.calm();
+        let outsiders = Port::of_replicas(&outsiders);
+        for outsider in &outsiders {
+            let links = self.links_to_cut(*outsider, &outsiders);
+            self.network.cut(&links);
+        }
+        self.on_connectivity_change();
+    }
+
+    /// Returns the links of `outsider`, a replica outside the core, that stay cut after the heal.
+    fn links_to_cut(&self, outsider: Port, outsiders: &[Port]) -> Vec<(Port, Port)> {
+        match self.config.plan.heal.others {
+            Outside::Gone => Vec::new(),
+            Outside::Deaf => self.network.links_to(outsider),
+            Outside::Mute => self.network.links_from(outsider),
+            Outside::Chained => {
+                let replicas = self.ctx.replicas;
+                let mut following = (1..replicas).map(|step| Port((outsider.0 + step) % replicas));
+                let neighbour = following.find(|port| !outsiders.contains(port));
+                // Links to clients stay up, because the outsider may become leader.
+                let is_cut = |port: Port| port.0 < replicas && Some(port) != neighbour;
+                let mut links = self.network.links_to(outsider);
+                links.extend(self.network.links_from(outsider));
+                links.retain(|(from, to)| is_cut(*from) && is_cut(*to));
+                links
+            }
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! Resolving the roles in faults and script steps, such as `leader`, to replicas and links.
+
+use synod_adapter::ids::{Client, Node};
+use synod_scenario::fault::{Cut, Partition, Side, Who};
+
+use super::DynSimulation;
+use crate::world::due::Port;
+use crate::world::network::partition::{self, Parties};
+
+impl DynSimulation<'_> {
+    /// Returns the replicas that `target` denotes now.
+    ///
+    /// Resolving `Leader` remembers the result, so that a later `Others` excludes the same replica
+    /// even after a leader change.
+    pub(super) fn resolve(&mut self, target: &Who) -> Vec<Node> {
+        let leaders = &mut self.trackers.leaders;
+        let accepts = self.trackers.accepts.as_ref();
+        match target {
+            Who::All => self.config.replicas().collect(),
+            Who::Nodes(nodes) => {
+                let exists = |node: &Node| u16::from(node.0) < self.ctx.replicas;
+                nodes.iter().copied().filter(exists).collect()
+            }
+            Who::Leader => {
+                let leader = leaders.latest();
+                leaders.named = leader.or(leaders.named);
+                leader.into_iter().collect()
+            }
+            Who::Others => {
+                let leader = leaders.named.or(leaders.latest());
+                self.replicas_except(leader)
+            }
+            Who::Follower => self.follower().into_iter().collect(),
+            Who::Acknowledgers(among) => {
+                accepts.map_or_else(Vec::new, |accepts| accepts.acknowledgers(among))
+            }
+            Who::Laggards(among) => {
+                accepts.map_or_else(Vec::new, |accepts| accepts.laggards(among))
+            }
+            Who::LastHolder => self.last_holder().into_iter().collect(),
+        }
+    }
+
+    /// Returns the replicas that `target` denotes in an expectation about leaders.
+    ///
+    /// Unlike [`Self::resolve`], this never names a leader, and `Others` excludes only a leader
+    /// that an earlier step has named.
+    pub(super) fn resolve_leader_candidates(&mut self, target: &Who) -> Vec<Node> {
+        match target {
+            Who::Nodes(nodes) => nodes.clone(),
+            Who::Leader => self.trackers.leaders.latest().into_iter().collect(),
+            Who::Others => self.replicas_except(self.trackers.leaders.named),
+            _ => self.resolve(target),
+        }
+    }
+
+    fn replicas_except(&self, excluded: Option<Node>) -> Vec<Node> {
+        let replicas = self.config.replicas();
+        replicas.filter(|node| Some(*node) != excluded).collect()
+    }
+
+    /// Returns whether `node` is running and has recently acted as leader.
+    pub(super) fn is_active_leader(&self, node: Node) -> bool {
+        self.machines[node].runs() && self.trackers.leaders.leads(node, self.ctx.now)
+    }
+
+    /// Returns the first running replica after the leader, in cyclic order.
+    fn follower(&self) -> Option<Node> {
+        let size = self.config.plan.cluster.replicas;
+        let leader = self.trackers.leaders.latest();
+        let first = leader.map_or(0, |leader| leader.0 + 1);
+        let mut replicas = (0..size).map(|step| Node((first + step) % size));
+        replicas.find(|node| Some(*node) != leader && self.machines[*node].runs())
+    }
+
+    /// Returns the replica with the only intact copy of a committed value, if there is one.
+    fn last_holder(&mut self) -> Option<Node> {
+        // The result must not depend on when an audit last refreshed the record.
+        self.refresh_injected_corruption();
+        let durability = self.trackers.durability.as_ref()?;
+        durability.last(|node| self.storage_checks.injected.copy_lost(node))
+    }
+
+    /// Returns the links that `partition` cuts now.
+    pub(super) fn resolve_partition(&mut self, partition: &Partition) -> Vec<(Port, Port)> {
+        match partition {
+            Partition::Groups(sides) => self.resolve_sides(sides),
+            Partition::Cut {
+                cut,
+                order,
+                clients,
+            } => self.resolve_shape(*cut, order, clients),
+        }
+    }
+
+    fn resolve_shape(
+        &mut self,
+        shape: Cut,
+        order: &[Node],
+        with_leader: &[Client],
+    ) -> Vec<(Port, Port)> {
+        let leader = self.trackers.leaders.latest();
+        if shape.parts_leader() {
+            // Without a leader, the shape isolates this replica in its place.
+            let substitute = match shape {
+                Cut::Constrained => order.last(),
+                _ => order.first(),
+            };
+            self.trackers.leaders.named = leader.or(substitute.copied());
+        }
+        let parties = Parties {
+            order,
+            with_leader,
+            clients: self.config.plan.workload.clients,
+            leader,
+        };
+        partition::links(shape, parties)
+    }
+
+    fn resolve_sides(&mut self, sides: &[Side]) -> Vec<(Port, Port)> {
+        let mut groups: Vec<Vec<Port>> = Vec::new();
+        for side in sides {
+            let clients = side.clients.iter();
+            let mut group: Vec<Port> = clients.map(|it| self.ctx.client_port(it.0)).collect();
+            for target in &side.replicas {
+                group.extend(self.resolve(target).into_iter().map(Port::from));
+            }
+            // A port that is on several sides belongs to the first of them.
+            group.retain(|port| !groups.iter().any(|earlier| earlier.contains(port)));
+            group.sort_unstable();
+            group.dedup();
+            groups.push(group);
+        }
+        partition::between(&groups, self.config.plan.cluster.replicas)
+    }
+}

@@ -1,0 +1,104 @@
+//! Checks of replicas against the simulator's own knowledge of their disks.
+
+use synod_adapter::fact::Fact;
+use synod_adapter::ids::Node;
+use synod_adapter::time::Instant;
+
+use super::config::RunConfig;
+use super::disk::Disk;
+use super::ledger::Ledger;
+use super::leftover::Leftovers;
+use super::machine::Machine;
+
+/// A halt, or a report of corruption, that no injected fault explains.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct UnexplainedHalt {
+    /// The replica that halted or reported corruption.
+    pub node: Node,
+    /// The reason that the replica gave.
+    pub reason: String,
+    /// Whether the replica blamed corruption of its disk.
+    pub damaged: bool,
+}
+
+/// The record of injected disk faults, and the results of the checks that rely on the disks.
+#[derive(Clone)]
+pub(super) struct StorageChecks {
+    pub injected: Ledger,
+    /// The first halt that `injected` did not explain at the time.
+    pub unexplained_halt: Option<UnexplainedHalt>,
+    pub leaked_files: Leftovers,
+}
+
+impl StorageChecks {
+    pub fn new(config: &RunConfig) -> Self {
+        let tolerated_errors = config.subject.disk_failures_borne();
+        Self {
+            injected: Ledger::new(config.plan.cluster.replicas, tolerated_errors),
+            unexplained_halt: None,
+            leaked_files: Leftovers::default(),
+        }
+    }
+
+    /// Updates which of the corruption injected at `node` is still on its disk.
+    pub fn refresh(&mut self, node: Node, disk: &Disk) {
+        if self.injected.has_damage(node) {
+            self.injected.reconcile(node, &disk.flaws());
+        }
+    }
+
+    /// Checks that an injected fault explains a halt. A halt that blames corruption (`damaged`)
+    /// needs injected corruption. Any other halt may also follow from I/O errors.
+    pub fn check_halt(&mut self, node: Node, reason: &str, damaged: bool) {
+        let is_explained = if damaged {
+            self.injected.copy_lost(node)
+        } else {
+            self.injected.excuses_halt(node)
+        };
+        if !is_explained {
+            self.record_unexplained(node, reason, damaged);
+        }
+    }
+
+    /// Checks that an injected fault explains the corruption that `fact` reports, if it reports any.
+    #[inline]
+    pub fn check_corruption_report(&mut self, node: Node, fact: &Fact) {
+        match fact {
+            Fact::FoundDamage(file) if !self.injected.explains_damage(node) => {
+                self.record_unexplained(node, &format!("it takes {file} for damaged"), true);
+            }
+            // No replica can tell a bad sector from read errors that outlast its retries.
+            Fact::Repairs { .. } if !self.injected.reads_kept_failing(node) => {
+                self.check_halt(node, "its log is damaged", true);
+            }
+            _ => {}
+        }
+    }
+
+    fn record_unexplained(&mut self, node: Node, reason: &str, damaged: bool) {
+        self.unexplained_halt
+            .get_or_insert_with(|| UnexplainedHalt {
+                node,
+                reason: reason.to_owned(),
+                damaged,
+            });
+    }
+
+    /// Looks for a file on the disk of `node` that its process does not know. Does nothing unless
+    /// the replica is idle and lists its files.
+    pub fn check_for_leaked_files(&mut self, node: Node, machine: &Machine, now: Instant) {
+        let is_idle = machine.is_serving()
+            && !machine.queues()
+            && machine.disk.is_at_rest()
+            && !machine.io.failed_recently(now);
+        let process = machine.process.as_ref().filter(|_| is_idle);
+        let Some(known) = process.and_then(|process| process.known_files()) else {
+            return;
+        };
+        self.leaked_files.looked += 1;
+        let mut files = machine.disk.visible_names();
+        if let Some(leaked) = files.find(|file| !known.contains(file)) {
+            self.leaked_files.first.get_or_insert((node, leaked));
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! How the clock bounds that an engine assumes affect which faults and scenarios apply to it.
+
+use synod_adapter::contract::Clocks;
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Dialect, Process, Setup, Subject};
+use synod_adapter::time::Span;
+use synod_builtin::paxos::Synod;
+use synod_core::glossary::names;
+use synod_core::ping::Ping;
+use synod_port::files::FileName;
+use synod_scenario::fault::{Fault, Who};
+use synod_scenario::library::Library;
+use synod_scenario::plan::samples;
+use synod_sweep::applying::lacking;
+use synod_sweep::source::planned;
+use toml::Spanned;
+
+/// An engine whose only assumption is a pair of clock bounds. The tests never run it.
+struct AssumesClocks(Clocks);
+
+impl Subject for AssumesClocks {
+    fn name(&self) -> &'static str {
+        "assumes-clocks"
+    }
+
+    fn format(&self, _: &Setup, _: Node) -> Vec<(FileName, Vec<u8>)> {
+        Vec::new()
+    }
+
+    fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
+        Ping.make(setup, node)
+    }
+
+    fn dialect(&self) -> &'static dyn Dialect {
+        Ping.dialect()
+    }
+
+    fn clocks(&self) -> Clocks {
+        self.0
+    }
+}
+
+static BOUNDED: AssumesClocks = AssumesClocks(Clocks {
+    drift: Some(500),
+    wall: Some(Span::from_millis(100)),
+});
+static EXACT: AssumesClocks = AssumesClocks(Clocks {
+    drift: Some(0),
+    wall: Some(Span(0)),
+});
+
+#[test]
+fn clock_fault_that_the_bounds_cancel_does_not_count_as_planned() {
+    let r1 = || Who::Nodes(vec![Node(0)]);
+    let drift = Fault::ClockDrift {
+        who: r1(),
+        ppm: 1000,
+    };
+    let jump = Fault::ClockJump {
+        who: r1(),
+        by: 1000,
+    };
+    let mut plan = samples::with(&[(100, 100, drift), (200, 0, jump)]);
+    let both = ["clock-drift", "clock-jump"];
+    assert_eq!(planned(&plan, Some(&BOUNDED), 0), both);
+    assert!(planned(&plan, Some(&EXACT), 0).is_empty());
+    plan.network.beyond_contract = true;
+    assert_eq!(planned(&plan, Some(&EXACT), 0), both);
+}
+
+#[test]
+fn beyond_contract_applies_to_an_engine_that_assumes_only_clock_bounds() {
+    let mut scenario = Library::standard(&names())
+        .and_then(|library| library.get("smoke/healthy-3"))
+        .unwrap_or_else(|error| panic!("{error}"));
+    scenario.network.beyond_contract = Some(Spanned::new(0..0, true));
+    assert_eq!(lacking(&BOUNDED, None, &scenario), None);
+    let reason = lacking(&Synod, None, &scenario).unwrap_or_default();
+    assert!(reason.contains("`synod` relies on nothing"), "{reason}");
+}
