@@ -1,0 +1,282 @@
+//! Sending registrations and requests, and choosing the replica for each attempt.
+
+use synod_adapter::ids::Node;
+use synod_adapter::process::Session;
+use synod_check::trace::event::{Event, Outcome};
+use synod_scenario::choices::{Label, Matter, Topic};
+
+use super::client::{BACKOFF, Purpose, Sessions};
+use super::{Clients, RetryOrder};
+use crate::world::context::Context;
+use crate::world::digest::Mark;
+use crate::world::network::{Network, Sent};
+use crate::world::tally::Milestone;
+
+impl Clients {
+    /// Sends a registration if `client` needs a session and no earlier registration is pending.
+    pub(super) fn open_session(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: u16,
+    ) {
+        let state = &mut self.each[usize::from(client)];
+        let (nonce, previous, preferred) = match state.session {
+            Sessions::Open(_) => return,
+            Sessions::Opening { next_try, .. } if next_try > ctx.now => return,
+            Sessions::None if state.requests.is_empty() => return,
+            Sessions::Opening {
+                nonce, asked, next, ..
+            } => (nonce, Some(asked), next),
+            // The nonce is a per-client counter, so nonces of different clients collide, as they
+            // would with a poor random number generator.
+            Sessions::None => {
+                state.registrations += 1;
+                (state.registrations, None, state.favourite)
+            }
+        };
+        let Some(bytes) = self.dialect.register(nonce) else {
+            // The protocol has no sessions.
+            state.session = Sessions::Open(Session(0));
+            return;
+        };
+        let label = Label::link(Topic::Target, client, state.registration());
+        let target =
+            preferred.unwrap_or_else(|| other_than(ctx, label, previous, self.retry_order));
+        state.session = Sessions::Opening {
+            nonce,
+            asked: target,
+            next: None,
+            next_try: ctx.now + self.workload.attempt_timeout.max(BACKOFF),
+        };
+        let sent = network.send(ctx, ctx.client_port(client), 0, target.into(), bytes);
+        // Each copy of the message may open a session.
+        self.asked_for += if sent == Sent::Twice { 2 } else { 1 };
+    }
+
+    /// Makes an attempt for each request of `client` that is due. The session must be open.
+    pub(super) fn send_due_requests(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: u16,
+    ) {
+        let mut index = 0;
+        while let Some(request) = self.each[usize::from(client)].requests.get(index) {
+            if request.next_try <= ctx.now
+                && let Some(outcome) = self.attempt(ctx, network, client, index)
+            {
+                self.end_at(ctx, client, index, outcome);
+            } else {
+                index += 1;
+            }
+        }
+    }
+
+    /// Makes an attempt for the request at `index`. Returns its outcome if the request ends at once.
+    fn attempt(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: u16,
+        index: usize,
+    ) -> Option<Outcome> {
+        let target = self.choose_target(ctx, client, index);
+        let is_first = self.each[usize::from(client)].requests[index].attempts == 0;
+        if is_first {
+            self.record_invocation(ctx, client, index);
+        } else {
+            ctx.count_milestone(Milestone::ClientRetried);
+        }
+
+        let state = &mut self.each[usize::from(client)];
+        let request = &mut state.requests[index];
+        request.attempts += 1;
+        if is_first && !self.dialect.offers(&request.call.action) {
+            ctx.count_milestone(Milestone::DefiniteRefusal);
+            return Some(Outcome::Fail);
+        }
+        if is_first && request.purpose == Purpose::Workload {
+            self.by_kind[request.call.action.kind()].sent += 1;
+        }
+        request.asked = target;
+        request.refused = false;
+        request.next_try = ctx.now + self.workload.attempt_timeout.max(BACKOFF);
+
+        let session = state.open().expect("attempts need an open session");
+        let ended_below = state.ended_below();
+        let request = &mut state.requests[index];
+        let bytes = self
+            .dialect
+            .request(session, request.sequence, ended_below, &request.call);
+        let port = ctx.client_port(client);
+        request.copied |= network.send(ctx, port, 0, target.into(), bytes.clone()) == Sent::Twice;
+        if is_first && request.duplicate && ctx.replicas > 1 {
+            let second = nth_other(ctx.replicas, request.second, Some(target));
+            network.send(ctx, port, 0, second.into(), bytes);
+            ctx.count_milestone(Milestone::ClientDuplicated);
+            request.copied = true;
+        }
+        (is_first && request.abandon).then_some(Outcome::Unknown)
+    }
+
+    /// Returns the replica for the next attempt of the request at `index`.
+    ///
+    /// A redirect takes precedence. A first attempt goes to the home replica of a sticky client, or
+    /// to the replica that responded last. Any other attempt avoids the previous replica.
+    fn choose_target(&mut self, ctx: &mut Context<'_>, client: u16, index: usize) -> Node {
+        let state = &mut self.each[usize::from(client)];
+        let request = &mut state.requests[index];
+        if let Some(redirect) = request.next.take() {
+            return redirect;
+        }
+        let is_workload = request.purpose == Purpose::Workload;
+        // The result of a script step or a check must not depend on luck.
+        let order = if is_workload {
+            self.retry_order
+        } else {
+            RetryOrder::RoundRobin
+        };
+        let label = |topic| Label::link(topic, client, request.number);
+        if request.attempts == 0 {
+            let is_sticky = is_workload && client < self.workload.sticky;
+            let home = is_sticky.then(|| Node(u8::try_from(client % ctx.replicas).unwrap_or(0)));
+            let preferred = home.or(state.favourite);
+            return preferred.unwrap_or_else(|| other_than(ctx, label(Topic::Target), None, order));
+        }
+        if state.favourite == Some(request.asked) && !request.refused {
+            state.favourite = None;
+        }
+        other_than(ctx, label(Topic::Retry), Some(request.asked), order)
+    }
+
+    /// Assigns the request at `index` its sequence number, and adds its invocation to the history.
+    fn record_invocation(&mut self, ctx: &mut Context<'_>, client: u16, index: usize) {
+        let state = &mut self.each[usize::from(client)];
+        let session = state.open().expect("attempts need an open session");
+        let request = &mut state.requests[index];
+        request.session = session;
+        request.sequence = state.sequence;
+        request.since = ctx.stamp();
+        state.sequence += 1;
+        self.invoked += 1;
+        self.service.asked(ctx.now);
+        ctx.mix_digest(Mark::Invoked, client.into(), request.process.into());
+        ctx.emit(&Event::Invoked {
+            process: request.process,
+            client: state.number,
+            request: (session.0, request.sequence),
+            call: &request.call,
+        });
+    }
+}
+
+/// Picks a replica other than `previous`. The parties of `label` are the client and the request.
+fn other_than(
+    ctx: &mut Context<'_>,
+    label: Label,
+    previous: Option<Node>,
+    order: RetryOrder,
+) -> Node {
+    if let (Some(previous), RetryOrder::RoundRobin) = (previous, order) {
+        let next = (u16::from(previous.0) + 1) % ctx.replicas;
+        return Node(u8::try_from(next).expect("at most 9 replicas"));
+    }
+    ctx.choices.about(Matter::Request(label.a, label.b));
+    let bits = ctx.choices.draw(label, 1 << 32);
+    nth_other(ctx.replicas, bits, previous)
+}
+
+/// Maps 32 random `bits` to a replica other than `excluded`, unless that is the only replica.
+fn nth_other(replicas: u16, bits: u64, excluded: Option<Node>) -> Node {
+    let excluded = excluded.filter(|_| replicas > 1);
+    let candidates = u64::from(replicas) - u64::from(excluded.is_some());
+    let index = u8::try_from((bits * candidates) >> 32).expect("at most 9 replicas");
+    match excluded {
+        Some(excluded) if index >= excluded.0 => Node(index + 1),
+        _ => Node(index),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::ControlFlow;
+
+    use crate::world::testing;
+    use synod_adapter::ids::{Client, Endpoint, Node};
+    use synod_adapter::time::{Instant, Span};
+    use synod_check::trace::event::{Event, Stamp};
+    use synod_check::trace::observer::Observer;
+    use synod_scenario::fault::{Boundary, Fault, Keep, Who};
+    use synod_scenario::plan::Distribution;
+
+    /// Counts the operations of c2, and its messages to each replica.
+    #[derive(Clone, Default)]
+    struct ClientTraffic {
+        operations: usize,
+        sent: [usize; 5],
+    }
+
+    impl Observer for ClientTraffic {
+        fn on(&mut self, _: Stamp, event: &Event<'_>) -> ControlFlow<()> {
+            match event {
+                Event::Invoked { client, .. } if *client == Client(1) => self.operations += 1,
+                Event::Sent {
+                    from: Endpoint::Client(Client(1)),
+                    to: Endpoint::Node(Node(to)),
+                    ..
+                } => self.sent[usize::from(*to)] += 1,
+                _ => {}
+            }
+            ControlFlow::Continue(())
+        }
+    }
+
+    fn traffic_with_sticky_clients(sticky: u16) -> ClientTraffic {
+        let mut plan = testing::plan(3);
+        plan.workload.sticky = sticky;
+        plan.workload.think = Distribution::Constant(Span::from_millis(40));
+        let mut world = testing::world(plan, ClientTraffic::default());
+        world.run_until(Instant(3_000_000_000));
+        world.observer().clone()
+    }
+
+    #[test]
+    fn retries_are_round_robin_after_the_heal() {
+        let outage = Fault::PowerLoss {
+            who: Who::All,
+            keep: Keep::Any,
+            boundary: Boundary::Now,
+        };
+        let mut plan = testing::with(&[(0, 60_000, outage)]);
+        (plan.cluster.replicas, plan.workload.clients) = (5, 2);
+        plan.clocks.resize(5, plan.clocks[0]);
+        let imbalance = |healed| {
+            let mut world = testing::world(plan.clone(), ClientTraffic::default());
+            if healed {
+                world.wait_until(Instant(60_000_000_000));
+            }
+            world.run_until(Instant(20_000_000_000));
+            let sent = world.observer().sent;
+            assert!(sent.iter().sum::<usize>() > 20, "{sent:?}");
+            sent.iter().max().unwrap_or(&0) - sent.iter().min().unwrap_or(&0)
+        };
+        assert!(imbalance(false) > 1, "random retries should be uneven");
+        assert!(imbalance(true) <= 1, "round-robin retries should be even");
+    }
+
+    #[test]
+    fn sticky_client_tries_its_home_replica_before_the_leader() {
+        // r1 leads. With two sticky clients, c2 is sticky and its home is r2.
+        let [none, only_c1, both] = [0, 1, 2].map(traffic_with_sticky_clients);
+        assert!(none.operations > 40 && both.operations > 40);
+        for c2 in [none, only_c1] {
+            assert!(c2.sent[1] < c2.operations / 2, "{:?}", c2.sent);
+        }
+        assert!(both.sent[1] >= both.operations, "{:?}", both.sent);
+        assert!(
+            both.sent[0] > both.operations / 2,
+            "c2 should follow redirects to the leader"
+        );
+    }
+}

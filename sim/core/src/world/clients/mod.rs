@@ -1,0 +1,219 @@
+//! The simulated clients, which run the workload and produce the operation history.
+
+mod attempts;
+pub(super) mod checks;
+pub(super) mod client;
+mod completion;
+mod generator;
+mod replies;
+mod service;
+pub(super) mod workload;
+
+use std::collections::BTreeMap;
+
+use synod_adapter::ids::Client;
+use synod_adapter::process::Dialect;
+use synod_adapter::time::{Instant, Span};
+use synod_linearizability::history::operation::Action;
+use synod_reports::record::Operations;
+use synod_scenario::choices::{Label, Matter, Topic};
+use synod_scenario::plan::Workload;
+
+use self::client::{Ask, ClientState, Finished, OnRefusal, Purpose, Request};
+pub(super) use self::replies::Acknowledgement;
+use self::service::Service;
+use self::workload::Keys;
+use super::config::RunConfig;
+use super::context::Context;
+use super::due::Due;
+use super::network::Network;
+
+/// How a client picks the replica for a retry.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum RetryOrder {
+    Random,
+    /// The next replica by number, so that bad luck cannot fail a liveness check.
+    RoundRobin,
+}
+
+/// All clients of a run.
+#[derive(Clone)]
+pub(super) struct Clients {
+    dialect: &'static dyn Dialect,
+    /// The number of sessions that the engine promises to keep open, if it makes that promise.
+    kept: Option<u32>,
+    /// The number of registration messages so far: an upper bound on the sessions opened.
+    asked_for: u32,
+    workload: Workload,
+    pub keys: Keys,
+    each: Vec<ClientState>,
+    /// Whether the workload may start requests.
+    working: bool,
+    retry_order: RetryOrder,
+    /// The number of requests that the workload has started.
+    begun: u32,
+    /// The number of operations in the history.
+    pub invoked: u64,
+    /// The number of operations that were acknowledged.
+    pub acknowledged: u64,
+    /// The counts of the workload's operations, indexed by `Action::kind`.
+    by_kind: [Operations; Action::KINDS.len()],
+    /// The number of history processes that were allocated.
+    processes: u32,
+    /// The number of repeated replies to a read that carried a different value.
+    reread: u32,
+    /// The counter that makes every written value unique.
+    values: u32,
+    pub service: Service,
+    /// Finished requests of the script and of checks, until they are handed to their owners.
+    pub finished: Vec<Finished>,
+}
+
+impl Clients {
+    pub fn new(config: &RunConfig, keys: Keys, count: u16) -> Self {
+        let session_limit = config.plan.cluster.knobs.sessions;
+        let client = |number| ClientState::new(Client(number), keys.names.len());
+        Self {
+            dialect: config.subject.dialect(),
+            kept: config.subject.keeps_sessions().then_some(session_limit),
+            asked_for: 0,
+            workload: config.plan.workload.clone(),
+            each: (0..count).map(client).collect(),
+            keys,
+            working: false,
+            retry_order: RetryOrder::Random,
+            begun: 0,
+            invoked: 0,
+            acknowledged: 0,
+            by_kind: Default::default(),
+            processes: 0,
+            reread: 0,
+            values: 0,
+            service: Service::default(),
+            finished: Vec::new(),
+        }
+    }
+
+    /// Continues the process numbers and the session count of the run that this fork audits.
+    pub const fn number_from(&mut self, original: &Self) {
+        self.processes = original.processes;
+        self.asked_for = original.asked_for;
+    }
+
+    /// Keeps the open requests of the workload from timing out before `deadline`, and switches to
+    /// round-robin retries.
+    pub fn wait_until(&mut self, deadline: Instant) {
+        self.retry_order = RetryOrder::RoundRobin;
+        let requests = self.each.iter_mut().flat_map(|state| &mut state.requests);
+        for request in requests.filter(|request| request.purpose == Purpose::Workload) {
+            request.give_up_at = request.give_up_at.max(deadline);
+        }
+    }
+
+    /// Starts a request of the script or of a check.
+    pub fn ask(&mut self, ctx: &mut Context<'_>, network: &mut Network, spec: Ask) {
+        let process = self.process(spec.client.0);
+        self.ask_as(ctx, network, process, spec);
+    }
+
+    /// Starts a write that tests whether the cluster makes progress.
+    pub fn ask_write(
+        &mut self,
+        ctx: &mut Context<'_>,
+        network: &mut Network,
+        client: Client,
+        timeout: Span,
+    ) {
+        let process = self.process(client.0);
+        self.values += 1;
+        let spec = Ask {
+            client,
+            call: self.keys.write(process, self.values),
+            purpose: Purpose::Progress,
+            patience: timeout,
+            on_refusal: OnRefusal::Retry,
+        };
+        self.ask_as(ctx, network, process, spec);
+    }
+
+    fn ask_as(&mut self, ctx: &mut Context<'_>, network: &mut Network, process: u32, spec: Ask) {
+        let client = spec.client.0;
+        let state = &mut self.each[usize::from(client)];
+        let mut request = Request::new(spec, state.next_asked(), process, ctx.now);
+        ctx.choices.about(Matter::Request(client, request.number));
+        let label = Label::link(Topic::Audit, client, 1);
+        request.audit = ctx.choices.draw(label, 1 << 32);
+        state.requests.push(request);
+        self.work(ctx, network, client);
+    }
+
+    /// Returns a free history process of `client`, or allocates a new one.
+    fn process(&mut self, client: u16) -> u32 {
+        let free = self.each[usize::from(client)].processes.pop();
+        free.unwrap_or_else(|| {
+            self.processes += 1;
+            self.processes - 1
+        })
+    }
+
+    /// Handles a timer of `client`, unless a newer timer has replaced it.
+    pub fn on_wake(&mut self, ctx: &mut Context<'_>, network: &mut Network, client: u16) {
+        let timer = &mut self.each[usize::from(client)].wake;
+        if timer.take_if(|time| *time == ctx.now).is_some() {
+            self.work(ctx, network, client);
+        }
+    }
+
+    /// Does everything that is due for `client`: timeouts, new requests, registration and retries.
+    fn work(&mut self, ctx: &mut Context<'_>, network: &mut Network, client: u16) {
+        self.give_up(ctx, client);
+        self.begin_requests(ctx, client);
+        self.open_session(ctx, network, client);
+        if self.each[usize::from(client)].open().is_some() {
+            self.send_due_requests(ctx, network, client);
+        }
+        self.rearm(ctx, client);
+    }
+
+    /// Sets a timer for the next action of `client`, unless an earlier timer is pending.
+    fn rearm(&mut self, ctx: &mut Context<'_>, client: u16) {
+        let has_work = self.has_work_left();
+        let state = &mut self.each[usize::from(client)];
+        let Some(due) = state.due(has_work) else {
+            return;
+        };
+        let due = due.max(ctx.now);
+        if state.wake.is_none_or(|pending| due < pending) {
+            state.wake = Some(due);
+            ctx.queue.push(due, Due::Client(client));
+        }
+    }
+
+    /// Returns the number of open requests that have `purpose`.
+    pub fn open_for(&self, purpose: Purpose) -> usize {
+        let requests = self.each.iter().flat_map(|state| &state.requests);
+        requests.filter(|it| it.purpose == purpose).count()
+    }
+
+    /// Returns the number of clients, including those that are reserved for checks.
+    pub const fn count(&self) -> usize {
+        self.each.len()
+    }
+
+    /// Returns the workload's clients that are not idle, or the first client if there are none.
+    pub fn workers(&self) -> Vec<Client> {
+        let mut active: Vec<Client> = (0..self.workload.clients).map(Client).collect();
+        active.retain(|client| !self.workload.idle.contains(client));
+        if active.is_empty() {
+            active.push(Client(0));
+        }
+        active
+    }
+
+    /// Returns the counts of the workload's operations, for each kind that was sent at least once.
+    pub fn operations_by_kind(&self) -> BTreeMap<String, Operations> {
+        let kinds = Action::KINDS.into_iter().map(str::to_owned);
+        let counts = kinds.zip(self.by_kind);
+        counts.filter(|(_, counts)| counts.sent > 0).collect()
+    }
+}

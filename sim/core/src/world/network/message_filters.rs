@@ -1,0 +1,224 @@
+//! Faults that target messages, and the messages that those faults hold back.
+//!
+//! Each fault draws from its own random streams and counts every matching message, regardless of
+//! the other faults and of background faults.
+//!
+//! A held message arrives when all its release conditions have occurred, or at its normal arrival
+//! time if that is later. Overdue messages that are released together arrive at the same instant,
+//! in the order of sending.
+
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::process::Reader;
+use synod_adapter::time::{Instant, Span};
+use synod_check::trace::event::Fate;
+use synod_scenario::choices::{FaultAt, Label, Matter, Topic};
+use synod_scenario::fault::{Aim, MessageFault, Until};
+use synod_scenario::kinds::include;
+
+use crate::world::context::{Context, fraction_of};
+use crate::world::due::{Due, Flight, Port};
+use crate::world::tally::Effect;
+
+/// An active fault that targets messages.
+#[derive(Clone, Debug)]
+struct Shot {
+    number: FaultNumber,
+    from: Vec<Port>,
+    to: Vec<Port>,
+    /// The message kinds that match. If empty, all kinds match.
+    kinds: Vec<String>,
+    /// If set, the fault affects only this matching message, counted from 1.
+    nth: Option<u32>,
+    /// The number of matching messages so far.
+    seen: u32,
+    fault: MessageFault,
+}
+
+/// A message that is held back.
+#[derive(Clone, Debug)]
+struct Kept {
+    /// The holds that have not been released.
+    by: Vec<Keeper>,
+    /// The time at which the message would have arrived without the holds.
+    due: Instant,
+    flight: Flight,
+}
+
+/// The hold of one `hold-back` fault on a message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Keeper {
+    fault: FaultNumber,
+    until: Until,
+}
+
+/// The combined effect of all targeted faults on one message.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Hits {
+    pub lost: bool,
+    /// If set, a duplicate arrives this long after the original.
+    pub copy: Option<Span>,
+    /// If set, the message is corrupted with this seed.
+    pub damage: Option<u64>,
+    /// The added delay.
+    pub late: Span,
+    pub keepers: Vec<Keeper>,
+}
+
+/// The active faults that target messages, and the messages that they hold back.
+#[derive(Clone, Default)]
+pub(crate) struct Aimed {
+    shots: Vec<Shot>,
+    /// In the order of sending.
+    kept: Vec<Kept>,
+}
+
+impl Aimed {
+    /// Returns whether no fault targets messages.
+    #[inline]
+    pub const fn is_empty(&self) -> bool {
+        self.shots.is_empty()
+    }
+
+    /// Starts a fault. `from` and `to` are the resolved senders and receivers of `aim`.
+    pub fn begin(
+        &mut self,
+        number: FaultNumber,
+        from: &[Port],
+        to: &[Port],
+        aim: &Aim,
+        fault: &MessageFault,
+    ) {
+        self.shots.push(Shot {
+            number,
+            from: from.to_vec(),
+            to: to.to_vec(),
+            kinds: aim.kinds.clone(),
+            nth: aim.nth,
+            seen: 0,
+            fault: fault.clone(),
+        });
+    }
+
+    /// Ends a fault and releases its holds.
+    pub fn end(&mut self, ctx: &mut Context<'_>, number: FaultNumber) {
+        self.shots.retain(|filter| filter.number != number);
+        self.release(ctx, |hold, _| hold.fault == number);
+    }
+
+    /// Releases the holds that wait for `event` at `node`.
+    pub fn happened(&mut self, ctx: &mut Context<'_>, event: Until, node: Node) {
+        let port = Port::from(node);
+        self.release(ctx, |hold, packet| {
+            hold.until == event
+                && match event {
+                    Until::End | Until::Healed => false,
+                    Until::LeaderChanged => true,
+                    Until::Rejoined => packet.from == port,
+                    Until::Campaigned | Until::Elected => packet.to == port,
+                }
+        });
+    }
+
+    /// Releases the holds that wait for the end of a partition or a link fault.
+    pub fn healed(&mut self, ctx: &mut Context<'_>) {
+        self.release(ctx, |hold, _| hold.until == Until::Healed);
+    }
+
+    /// Removes the holds that match, and schedules each message that has no hold left.
+    fn release(&mut self, ctx: &mut Context<'_>, is_released: impl Fn(&Keeper, &Flight) -> bool) {
+        let is_free = |held: &mut Kept| {
+            held.by.retain(|hold| !is_released(hold, &held.flight));
+            held.by.is_empty()
+        };
+        for held in self.kept.extract_if(.., is_free) {
+            if held.due < ctx.now {
+                ctx.count_message_effect(Fate::Late, Effect::HoldBack, &held.flight);
+            }
+            let arrival = held.due.max(ctx.now);
+            ctx.queue.push(arrival, Due::Deliver(held.flight));
+        }
+    }
+
+    /// Holds back a message that would otherwise arrive at `due`.
+    pub fn keep(&mut self, holds: Vec<Keeper>, due: Instant, packet: Flight) {
+        self.kept.push(Kept {
+            by: holds,
+            due,
+            flight: packet,
+        });
+    }
+
+    /// Discards the held messages of a link.
+    pub fn forget(&mut self, link: usize) {
+        self.kept.retain(|held| held.flight.link != link);
+    }
+
+    /// Applies every matching fault to a message that is being sent.
+    pub fn hits(
+        &mut self,
+        ctx: &mut Context<'_>,
+        reader: Option<&'static dyn Reader>,
+        packet: &Flight,
+    ) -> Hits {
+        let mut effects = Hits::default();
+        let mut decoded_kind = None;
+        for filter in &mut self.shots {
+            if !filter.from.contains(&packet.from) || !filter.to.contains(&packet.to) {
+                continue;
+            }
+            let kind = || *decoded_kind.get_or_insert_with(|| reader?.kind_of(&packet.bytes));
+            if !include(&filter.kinds, kind) {
+                continue;
+            }
+            filter.seen = filter.seen.saturating_add(1);
+            if filter.nth.is_none_or(|nth| nth == filter.seen) {
+                filter.hit(ctx, packet, &mut effects);
+            }
+        }
+        effects
+    }
+
+    /// Returns the messages that are held back.
+    pub fn kept(&self) -> impl Iterator<Item = &Flight> {
+        self.kept.iter().map(|held| &held.flight)
+    }
+}
+
+impl Shot {
+    /// Decides whether the fault affects a matching message, and adds the result to `effects`.
+    fn hit(&self, ctx: &mut Context<'_>, packet: &Flight, effects: &mut Hits) {
+        let (from, to) = (ctx.stream_id(packet.from), ctx.stream_id(packet.to));
+        let source = FaultAt::link(self.number, from, to);
+        let label = |topic| Label::fault(topic, source);
+        ctx.choices.about(Matter::Fault(source));
+        let fired = match self.fault {
+            MessageFault::Lose(ppm) => {
+                let lost = ctx.choices.chance(label(Topic::FaultLoss), ppm);
+                effects.lost |= lost;
+                lost
+            }
+            MessageFault::Duplicate { ppm, later } => {
+                let bits = ctx.draw_fault_bits(label(Topic::FaultDuplicate), ppm);
+                effects.copy = effects.copy.or(bits.map(|bits| fraction_of(later, bits)));
+                bits.is_some()
+            }
+            MessageFault::Corrupt(ppm) => {
+                let seed = ctx.draw_fault_bits(label(Topic::FaultCorrupt), ppm);
+                effects.damage = effects.damage.or(seed);
+                seed.is_some()
+            }
+            MessageFault::Delay(delay) => {
+                effects.late = effects.late + delay;
+                delay > Span(0)
+            }
+            MessageFault::HoldBack(until) => {
+                let fault = self.number;
+                effects.keepers.push(Keeper { fault, until });
+                true
+            }
+        };
+        if fired {
+            ctx.fault_counts.credit(self.number);
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! Computes the links that a partition cuts. Nothing here is random: the plan fixes the order of
+//! the replicas, and the caller supplies the leader.
+
+use synod_adapter::ids::{Client, Node};
+use synod_scenario::fault::Cut;
+
+use crate::world::due::Port;
+
+/// The replicas and clients that a partition divides.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Parties<'a> {
+    /// All replicas, in the order in which the shape assigns them their positions.
+    pub order: &'a [Node],
+    /// The clients of the workload that end up on the leader's side.
+    pub with_leader: &'a [Client],
+    /// The number of clients in the workload.
+    pub clients: u16,
+    pub leader: Option<Node>,
+}
+
+/// Returns the links that the shape `cut` cuts.
+pub(crate) fn links(cut: Cut, parties: Parties<'_>) -> Vec<(Port, Port)> {
+    let order = parties.order;
+    let Some(first) = order.first().copied() else {
+        return Vec::new();
+    };
+    let count = order.len();
+    let replicas = u8::try_from(count).expect("at most 9 replicas");
+    let minority = ((count - 1) / 2).max(1);
+    match cut {
+        Cut::Halves | Cut::IsolateOne => {
+            let size = if cut == Cut::Halves { minority } else { 1 };
+            between(
+                &[
+                    Port::of_replicas(&order[..size]),
+                    Port::of_replicas(&order[size..]),
+                ],
+                replicas,
+            )
+        }
+        Cut::OneWay => {
+            let half = (count / 2).max(1);
+            let (half, rest) = (
+                Port::of_replicas(&order[..half]),
+                Port::of_replicas(&order[half..]),
+            );
+            half.iter()
+                .flat_map(|from| rest.iter().map(move |to| (*from, *to)))
+                .collect()
+        }
+        Cut::IsolateLeader | Cut::LeaderInMinority => {
+            let mut order = last(order, Some(parties.leader.unwrap_or(first)));
+            order.rotate_right(1);
+            let size = if cut == Cut::LeaderInMinority {
+                minority
+            } else {
+                1
+            };
+            let (with, without) = order.split_at(size);
+            let (mut with, mut without) = (Port::of_replicas(with), Port::of_replicas(without));
+            for client in (0..parties.clients).map(Client) {
+                let port = Port(u16::from(replicas) + client.0);
+                if parties.with_leader.contains(&client) {
+                    with.push(port);
+                } else {
+                    without.push(port);
+                }
+            }
+            between(&[with, without], replicas)
+        }
+        Cut::Ring => unless(order, |a, b| (a + 1) % count == b || (b + 1) % count == a),
+        Cut::Chain => unless(order, |a, b| a.abs_diff(b) == 1),
+        Cut::Bridge => {
+            let half = 1 + (count - 1) / 2;
+            unless(order, |a, b| a == 0 || b == 0 || (a < half) == (b < half))
+        }
+        Cut::Hub => unless(&last(order, parties.leader), |a, b| a == 0 || b == 0),
+        Cut::Constrained => {
+            let leader = count - 1;
+            unless(&last(order, parties.leader), |a, b| {
+                (a == 0 || b == 0) && a != leader && b != leader
+            })
+        }
+    }
+}
+
+/// Returns all links between different sides. There are no links between two clients.
+pub(crate) fn between(sides: &[Vec<Port>], replicas: u8) -> Vec<(Port, Port)> {
+    let is_client = |port: Port| port.0 >= u16::from(replicas);
+    let mut links = Vec::new();
+    for (index, senders) in sides.iter().enumerate() {
+        for receivers in sides[..index].iter().chain(&sides[index + 1..]) {
+            let pairs = senders
+                .iter()
+                .flat_map(|from| receivers.iter().map(move |to| (*from, *to)));
+            links.extend(pairs.filter(|(from, to)| !(is_client(*from) && is_client(*to))));
+        }
+    }
+    links
+}
+
+/// Returns all links between replicas, except those whose positions in `order` satisfy `allowed`.
+fn unless(order: &[Node], allowed: impl Fn(usize, usize) -> bool) -> Vec<(Port, Port)> {
+    let mut links = Vec::new();
+    for (a, from) in order.iter().enumerate() {
+        for (b, to) in order.iter().enumerate() {
+            if a != b && !allowed(a, b) {
+                links.push((Port::from(*from), Port::from(*to)));
+            }
+        }
+    }
+    links
+}
+
+/// Returns `order` with `node` moved to the end.
+fn last(order: &[Node], node: Option<Node>) -> Vec<Node> {
+    let mut order = order.to_vec();
+    if let Some(index) = order.iter().position(|other| Some(*other) == node) {
+        let node = order.remove(index);
+        order.push(node);
+    }
+    order
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ALL: [Cut; 10] = [
+        Cut::Halves,
+        Cut::OneWay,
+        Cut::IsolateOne,
+        Cut::IsolateLeader,
+        Cut::LeaderInMinority,
+        Cut::Ring,
+        Cut::Bridge,
+        Cut::Hub,
+        Cut::Chain,
+        Cut::Constrained,
+    ];
+
+    fn cut(cut: Cut, order: &[u8], leader: Option<u8>) -> Vec<(Port, Port)> {
+        let order: Vec<Node> = order.iter().copied().map(Node).collect();
+        let parties = Parties {
+            order: &order,
+            with_leader: &[Client(1)],
+            clients: 3,
+            leader: leader.map(Node),
+        };
+        links(cut, parties)
+    }
+
+    /// Returns how many of the 20 links between 5 replicas stay up.
+    fn remaining_links(shape: Cut) -> usize {
+        let cut_links = cut(shape, &[3, 0, 4, 2, 1], Some(2));
+        assert!(cut_links.iter().all(|(from, to)| from != to));
+        20 - cut_links
+            .iter()
+            .filter(|(from, to)| from.0 < 5 && to.0 < 5)
+            .count()
+    }
+
+    #[test]
+    fn partition_cuts_no_link_between_two_clients() {
+        let sides = [vec![Port(0), Port(3)], vec![Port(1), Port(2), Port(4)]];
+        let cut = between(&sides, 3);
+        assert!(cut.contains(&(Port(3), Port(1))) && cut.contains(&(Port(0), Port(4))));
+        assert!(!cut.contains(&(Port(3), Port(4))) && !cut.contains(&(Port(4), Port(3))));
+    }
+
+    #[test]
+    fn each_shape_leaves_the_expected_number_of_links() {
+        assert_eq!(
+            ALL.map(remaining_links),
+            [8, 14, 12, 12, 8, 10, 12, 8, 8, 6]
+        );
+    }
+
+    #[test]
+    fn shape_cuts_links_only_from_its_minimum_cluster_size() {
+        for shape in ALL {
+            for size in 1..=9 {
+                let order: Vec<u8> = (0..size).collect();
+                let between_replicas = |links: Vec<(Port, Port)>| {
+                    links
+                        .iter()
+                        .any(|(from, to)| from.0.max(to.0) < u16::from(size))
+                };
+                let cuts = between_replicas(cut(shape, &order, Some(0)));
+                if size >= shape.least() {
+                    assert!(cuts, "{shape:?} with {size} replicas");
+                } else if shape != Cut::Constrained {
+                    assert!(!cuts, "{shape:?} with {size} replicas");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn leader_is_never_the_hub_and_is_isolated_when_constrained() {
+        for (shape, cuts) in [(Cut::Hub, 3), (Cut::Constrained, 4)] {
+            let links = cut(shape, &[3, 0, 1, 2, 4], Some(3));
+            let from_leader = links.iter().filter(|(from, _)| from.0 == 3).count();
+            assert_eq!(from_leader, cuts);
+        }
+    }
+
+    #[test]
+    fn leader_or_else_the_first_replica_is_isolated_with_its_clients() {
+        for (leader, alone) in [(Some(2), 2), (None, 1)] {
+            let links = cut(Cut::IsolateLeader, &[1, 2, 0], leader);
+            assert_eq!(links, cut(Cut::LeaderInMinority, &[1, 2, 0], leader));
+            let client = |number: u16| Port(3 + number);
+            assert!(links.contains(&(client(0), Port(alone))));
+            assert!(!links.contains(&(client(1), Port(alone))));
+            assert!(
+                links.contains(&(client(1), Port(0))) && !links.contains(&(client(0), Port(0)))
+            );
+        }
+    }
+}

@@ -1,0 +1,250 @@
+//! Opening and closing sessions between replicas, for engines that assume connections like TCP.
+//!
+//! A session opens one round trip after both replicas are ready and can reach each other. It closes
+//! as described for [`Links::Sessions`](synod_adapter::contract::Links::Sessions). Each side
+//! detects the close independently: half of the time after one network latency (a reset), and
+//! otherwise after a random time up to the maximum election timeout. The first side to detect it
+//! reconnects.
+//!
+//! A message belongs to the session that its sender believes to be open, and is discarded if that
+//! session has closed. Messages that a process sent before it crashed keep arriving until the peer
+//! detects the close, just as a kernel sends the buffered data of a killed process.
+
+use synod_adapter::ids::Node;
+use synod_adapter::process::Input;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_scenario::choices::{Label, Matter, Topic};
+
+use super::DynSimulation;
+use crate::world::digest::Mark;
+use crate::world::due::{Due, SessionTimer};
+use crate::world::machine::{SessionChange, SessionNotice, State, Waiting};
+use crate::world::network::connections::{Pair, SessionView};
+use crate::world::tally::Effect;
+
+impl DynSimulation<'_> {
+    /// Starts a handshake with each peer of `node`, which has just become ready.
+    pub(super) fn connect_to_peers(&mut self, node: Node) {
+        for peer in self.config.replicas().filter(|peer| *peer != node) {
+            self.start_handshake(node, peer);
+        }
+    }
+
+    /// Closes the sessions of a process that has ended, and discards the messages to it.
+    pub(super) fn close_sessions_of(&mut self, node: Node) {
+        for peer in self.config.replicas().filter(|peer| *peer != node) {
+            let Some(sessions) = &mut self.network.sessions else {
+                return;
+            };
+            *sessions.view_mut(node, peer) = SessionView::default();
+            self.network.forget(peer, node);
+            self.close_session(node, peer);
+        }
+    }
+
+    /// Reacts to a partition that has started or ended: reconnects the pairs that can, and sets a
+    /// timeout for each open session whose link is cut.
+    pub(super) fn update_sessions_after_partition(&mut self) {
+        for a in self.config.replicas() {
+            for b in self.config.replicas().filter(|b| a < *b) {
+                let Some(latest) = self.latest_session(a, b) else {
+                    return;
+                };
+                if !latest.open {
+                    self.start_handshake(a, b);
+                } else if !self.network.is_open(a, b) {
+                    let (pair, session) = ((a, b), latest.number);
+                    let timeout = self.draw_session_timeout(Topic::Outlast, a, b, session);
+                    let timer = SessionTimer::PartitionTimeout { pair, session };
+                    self.ctx.schedule_after(timeout, Due::Session(timer));
+                }
+            }
+        }
+    }
+
+    pub(super) fn on_session_timer(&mut self, timer: SessionTimer) {
+        match timer {
+            SessionTimer::Connect(a, b) => self.open_session(a, b),
+            SessionTimer::DetectClose {
+                node,
+                peer,
+                session,
+            } => self.detect_close(node, peer, session),
+            SessionTimer::PartitionTimeout {
+                pair: (a, b),
+                session,
+            } => {
+                let latest = self.latest_session(a, b);
+                if latest.is_some_and(|it| it.number == session) && !self.network.is_open(a, b) {
+                    self.close_session(a, b);
+                }
+            }
+        }
+    }
+
+    /// Returns the latest session between two replicas, or `None` if the engine uses no sessions.
+    fn latest_session(&self, a: Node, b: Node) -> Option<Pair> {
+        Some(self.network.sessions.as_ref()?.pair(a, b))
+    }
+
+    fn can_connect(&self, a: Node, b: Node) -> bool {
+        let is_ready = |node| self.machines[node].runs() && self.machines[node].ready;
+        is_ready(a) && is_ready(b) && self.network.is_open(a, b)
+    }
+
+    /// Schedules the opening of a session, if the two replicas have none and can connect.
+    fn start_handshake(&mut self, a: Node, b: Node) {
+        let (a, b) = (a.min(b), a.max(b));
+        let Some(latest) = self.latest_session(a, b) else {
+            return;
+        };
+        if latest.open || !self.can_connect(a, b) {
+            return;
+        }
+        self.ctx.choices.about(stream_key(a, b, latest.number + 1));
+        let label = label(Topic::Connect, a, b);
+        let one_way = self.network.latency(&mut self.ctx, label);
+        let round_trip = Span(one_way.0.saturating_mul(2));
+        self.ctx
+            .schedule_after(round_trip, Due::Session(SessionTimer::Connect(a, b)));
+    }
+
+    /// Opens a session at the end of a handshake, if that is still possible and necessary.
+    fn open_session(&mut self, a: Node, b: Node) {
+        let can_connect = self.can_connect(a, b);
+        let Some(sessions) = self.network.sessions.as_mut().filter(|_| can_connect) else {
+            return;
+        };
+        let Some(session) = sessions.open(a, b) else {
+            return;
+        };
+        let sides = [(a, b), (b, a)];
+        let previous = sides.map(|(node, peer)| {
+            let view = sessions.view_mut(node, peer);
+            view.notified.replace(session)
+        });
+        self.network.forget_between(a, b);
+        self.ctx
+            .mix_digest(Mark::Connected, digest_parties(a, b), session);
+        for ((node, peer), previous) in sides.into_iter().zip(previous) {
+            let boot = self.machines[node].boot;
+            // This side has not yet detected the close of the previous session.
+            if let Some(previous) = previous {
+                self.notify_of_session(node, peer, previous, SessionChange::Closed);
+            }
+            if self.machines[node].boot == boot {
+                self.notify_of_session(node, peer, session, SessionChange::Opened);
+            }
+        }
+    }
+
+    /// Closes the session between two replicas, if one is open, and schedules its detection.
+    pub(super) fn close_session(&mut self, a: Node, b: Node) {
+        let (a, b) = (a.min(b), a.max(b));
+        let Some(sessions) = &mut self.network.sessions else {
+            return;
+        };
+        let Some(session) = sessions.close(a, b) else {
+            return;
+        };
+        // A side that has crashed no longer knows the session.
+        let [a_is_alive, b_is_alive] = [(a, b), (b, a)]
+            .map(|(node, peer)| sessions.view_mut(node, peer).notified == Some(session));
+        self.ctx
+            .mix_digest(Mark::Disconnected, digest_parties(a, b), session);
+        if a_is_alive && b_is_alive {
+            self.network.forget_between(a, b);
+            self.ctx.count_effect(Effect::Disconnect, a);
+        }
+        if a_is_alive {
+            self.schedule_close_detection(a, b, session);
+        }
+        if b_is_alive {
+            self.schedule_close_detection(b, a, session);
+        }
+    }
+
+    fn schedule_close_detection(&mut self, node: Node, peer: Node, session: u64) {
+        let mut delay = self.draw_session_timeout(Topic::Notice, node, peer, session);
+        // The upper half of the range stands for a reset, which takes one network latency.
+        if delay > self.config.max_election_timeout() {
+            let label = label(Topic::Reset, node, peer);
+            delay = self.network.latency(&mut self.ctx, label);
+        }
+        let timer = SessionTimer::DetectClose {
+            node,
+            peer,
+            session,
+        };
+        self.ctx.schedule_after(delay, Due::Session(timer));
+    }
+
+    /// Draws a time of up to twice the maximum election timeout.
+    fn draw_session_timeout(&mut self, topic: Topic, a: Node, b: Node, session: u64) -> Span {
+        let longest = self.config.max_election_timeout().0.saturating_mul(2);
+        self.ctx.choices.about(stream_key(a, b, session));
+        Span(self.ctx.choices.between(label(topic, a, b), 0, longest))
+    }
+
+    /// Tells `node` that `session` has closed, unless it has restarted or has a newer session.
+    fn detect_close(&mut self, node: Node, peer: Node, session: u64) {
+        let Some(sessions) = &mut self.network.sessions else {
+            return;
+        };
+        let notified = &mut sessions.view_mut(node, peer).notified;
+        if notified.take_if(|known| *known == session).is_none() {
+            return;
+        }
+        self.network.forget(peer, node);
+        self.start_handshake(node, peer);
+        self.notify_of_session(node, peer, session, SessionChange::Closed);
+    }
+
+    /// Delivers or queues a session notification, depending on the state of the process.
+    fn notify_of_session(&mut self, node: Node, peer: Node, session: u64, change: SessionChange) {
+        let notice = SessionNotice {
+            peer,
+            session,
+            change,
+        };
+        let machine = &mut self.machines[node];
+        match machine.state {
+            State::Up if !machine.queues() => self.step_session_notice(node, notice),
+            State::Up => self.enqueue(node, Waiting::Session(notice)),
+            State::Paused => machine.keep(Waiting::Session(notice), self.ctx.now),
+            State::Down | State::Halted { .. } => {}
+        }
+    }
+
+    pub(super) fn step_session_notice(&mut self, node: Node, notice: SessionNotice) {
+        let SessionNotice { peer, session, .. } = notice;
+        let begins = notice.change == SessionChange::Opened;
+        if let Some(sessions) = &mut self.network.sessions {
+            sessions.view_mut(node, peer).handled = begins.then_some(session);
+        }
+        self.ctx.emit(&Event::Session {
+            node,
+            peer,
+            session,
+            begins,
+        });
+        let input = match notice.change {
+            SessionChange::Opened => Input::Connected { peer, session },
+            SessionChange::Closed => Input::Disconnected { peer, session },
+        };
+        self.step(node, input);
+    }
+}
+
+fn label(topic: Topic, a: Node, b: Node) -> Label {
+    Label::link(topic, a.0.into(), b.0.into())
+}
+
+fn stream_key(a: Node, b: Node, session: u64) -> Matter {
+    Matter::Session(a.0.into(), b.0.into(), session)
+}
+
+fn digest_parties(a: Node, b: Node) -> u64 {
+    u64::from(a.0) << 8 | u64::from(b.0)
+}

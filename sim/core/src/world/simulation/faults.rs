@@ -1,0 +1,271 @@
+//! Starting and ending faults.
+
+use synod_adapter::ids::{FaultNumber, Node};
+use synod_adapter::time::Span;
+use synod_check::trace::event::Event;
+use synod_scenario::fault::{DamageBudget, Fault};
+
+use super::DynSimulation;
+use crate::world::digest::{Digest, Mark};
+use crate::world::disk::{Damage, Rot};
+use crate::world::due::{Due, Port};
+use crate::world::machine::{Command, Death, State};
+use crate::world::nemesis::{Active, affects_disk_operations, is_instantaneous};
+use crate::world::tally::Effect;
+
+impl DynSimulation<'_> {
+    /// Starts the fault at `index` of `Plan::nemesis`, unless the fault phase is over.
+    pub(super) fn on_scheduled_fault(&mut self, index: usize) {
+        if !self.nemesis.is_healed() {
+            let plan = self.config.plan.clone();
+            let timed = &plan.nemesis[index];
+            self.start_unscripted_fault(timed.number, &timed.fault, Some(timed.hold));
+        }
+    }
+
+    /// Starts a fault outside the sequence of script steps. Its roles neither use nor change the
+    /// leader that the script has named, on which the script's `others` depends.
+    pub(super) fn start_unscripted_fault(
+        &mut self,
+        number: FaultNumber,
+        fault: &Fault,
+        hold: Option<Span>,
+    ) {
+        let named_by_script = self.trackers.leaders.named.take();
+        self.start_fault(number, fault, hold);
+        self.trackers.leaders.named = named_by_script;
+    }
+
+    /// Starts a fault, which ends after `hold` or else at a heal. Returns the replicas whose
+    /// process, disk or clock it affects.
+    pub(super) fn start_fault(
+        &mut self,
+        number: FaultNumber,
+        fault: &Fault,
+        hold: Option<Span>,
+    ) -> Vec<Node> {
+        let kind = Digest::content(fault.kind().as_bytes());
+        self.ctx.mix_digest(Mark::Fault, number.0.into(), kind);
+        let nodes = fault.whose().map_or_else(Vec::new, |it| self.resolve(it));
+        let mut active = Active::new(number, fault.clone(), nodes.clone());
+        self.start_network_fault(&mut active);
+        for node in &nodes {
+            self.start_replica_fault(*node, number, fault, hold);
+        }
+        active.open_scopes(&mut self.ctx.fault_counts);
+
+        let is_instantaneous = is_instantaneous(fault);
+        self.nemesis.active.push(active);
+        self.recompute_combined_effects(fault);
+        if let Some(hold) = hold.filter(|_| !is_instantaneous) {
+            self.ctx.schedule_after(hold, Due::FaultEnds(number));
+        }
+        if let Some(active) = self.nemesis.active.last() {
+            self.ctx.emit(&Event::Fault {
+                kind: match fault {
+                    Fault::Before(..) => "waits",
+                    _ if is_instantaneous => "happens",
+                    _ => "begins",
+                },
+                detail: format_args!("{}", active.told(self.ctx.replicas)),
+            });
+        }
+        if is_instantaneous {
+            self.nemesis.active.pop();
+        }
+        nodes
+    }
+
+    /// Resolves the links of a network fault, and starts the fault. Ignores other faults.
+    fn start_network_fault(&mut self, active: &mut Active) {
+        match &active.fault {
+            Fault::Partition(partition) => {
+                active.cuts = self.resolve_partition(partition);
+                self.network.cut(&active.cuts);
+                self.on_connectivity_change();
+            }
+            Fault::Links { from, to, .. } => {
+                active.from = Port::of_replicas(&self.resolve(from));
+                active.to = Port::of_replicas(&self.resolve(to));
+            }
+            Fault::Messages { aim, fault } => {
+                active.from = Port::of_replicas(&self.resolve(&aim.from));
+                active.to = Port::of_replicas(&self.resolve(&aim.to));
+                let filters = &mut self.network.aimed;
+                filters.begin(active.number, &active.from, &active.to, aim, fault);
+            }
+            _ => {}
+        }
+    }
+
+    /// Applies the immediate effect of `fault` on one replica.
+    fn start_replica_fault(
+        &mut self,
+        node: Node,
+        number: FaultNumber,
+        fault: &Fault,
+        hold: Option<Span>,
+    ) {
+        match fault {
+            Fault::Kill { boundary, .. } => {
+                self.inject_crash(node, Death::Kill, boundary, number, hold);
+            }
+            Fault::PowerLoss { keep, boundary, .. } => {
+                self.inject_crash(node, Death::Power(*keep), boundary, number, hold);
+            }
+            Fault::Campaign(_) if self.config.subject.campaigns_when_asked() => {
+                self.send_command(node, Command::Campaign(number));
+            }
+            Fault::Snapshot(_) if self.config.subject.snapshots_when_asked() => {
+                self.send_command(node, Command::Snapshot(number));
+            }
+            Fault::Campaign(_) | Fault::Snapshot(_) => {}
+            Fault::Pause(_) => self.pause(node, number),
+            Fault::Suspend(_) => self.suspend(node, number),
+            Fault::BitRot { spots, .. } => {
+                let kinds: &[Damage] = match self.config.plan.budget {
+                    DamageBudget::Survivable => &Damage::ROT,
+                    DamageBudget::None => &Damage::REVEALED,
+                };
+                self.corrupt_disk(node, &Rot { spots, kinds }, number, Effect::BitRot);
+            }
+            Fault::SectorError { spots, .. } => {
+                let kinds = &[Damage::Unreadable];
+                self.corrupt_disk(node, &Rot { spots, kinds }, number, Effect::SectorError);
+            }
+            Fault::MisdirectedWrite(_) => self.machines[node].disk.set_misdirecting(Some(number)),
+            Fault::DiskLoss(_) => self.lose_disk(node, number),
+            Fault::ClockJump { by, .. } => {
+                let machine = &mut self.machines[node];
+                machine.jumped |= machine.clock.jump(self.ctx.now, *by);
+            }
+            Fault::ClockDrift { ppm, .. } => self.set_clock_drift(node, *ppm),
+            // `recompute_combined_effects` applies these.
+            Fault::SyncFailure { .. }
+            | Fault::WriteFailure { .. }
+            | Fault::ReadFailure { .. }
+            | Fault::DiskFull(_)
+            | Fault::SlowDisk { .. }
+            | Fault::LateWrites { .. }
+            | Fault::DiskStall(_)
+            | Fault::SlowCpu { .. } => {}
+            // These affect links and messages.
+            Fault::Partition(_)
+            | Fault::Links { .. }
+            | Fault::Messages { .. }
+            | Fault::Before(..) => {}
+        }
+    }
+
+    /// Ends the fault `number`, if it is still active.
+    pub(super) fn end_fault(&mut self, number: FaultNumber) {
+        let Some(ended) = self.nemesis.remove(number) else {
+            return;
+        };
+        self.ctx.fault_counts.close(number);
+        self.ctx.mix_digest(Mark::Healed, number.0.into(), 0);
+        self.ctx.emit(&Event::Fault {
+            kind: match ended.fault {
+                Fault::Before(..) => "never came",
+                _ => "ends",
+            },
+            detail: format_args!("{}", ended.told(self.ctx.replicas)),
+        });
+        if !ended.cuts.is_empty() {
+            self.network.mend(&mut self.ctx, &ended.cuts);
+            self.on_connectivity_change();
+        }
+        self.network.aimed.end(&mut self.ctx, number);
+        self.recompute_combined_effects(&ended.fault);
+        if !ended.cuts.is_empty() || matches!(ended.fault, Fault::Links { .. }) {
+            self.network.aimed.healed(&mut self.ctx);
+        }
+        for node in &ended.nodes {
+            self.end_replica_fault(*node, number, &ended.fault);
+            self.restart_after_fault(*node, number);
+        }
+    }
+
+    /// Undoes the lasting effect of `fault` on the process and the clocks of one replica.
+    fn end_replica_fault(&mut self, node: Node, number: FaultNumber, fault: &Fault) {
+        let machine = &mut self.machines[node];
+        match fault {
+            // A crash during recovery needs the boot that follows the end of its fault.
+            Fault::Kill { .. } | Fault::PowerLoss { .. } => machine
+                .pending_crashes
+                .retain(|crash| crash.fault != number || crash.is_in_recovery()),
+            Fault::Pause(_) | Fault::Suspend(_) if machine.paused_by == [number] => {
+                self.resume(node);
+            }
+            Fault::Pause(_) | Fault::Suspend(_) => machine.paused_by.retain(|it| *it != number),
+            Fault::ClockDrift { .. } => {
+                let planned = self.config.plan.clocks.get(usize::from(node.0));
+                let planned = planned.copied().unwrap_or_default().drift;
+                self.set_clock_drift(node, self.nemesis.clock_drift(node).unwrap_or(planned));
+            }
+            _ => {}
+        }
+    }
+
+    /// Restarts `node` if the fault `number` kept it down or it has halted without corruption,
+    /// unless another fault keeps it down.
+    fn restart_after_fault(&mut self, node: Node, number: FaultNumber) {
+        let machine = &mut self.machines[node];
+        let was_down_by_fault = machine.downed_by.contains(&number);
+        machine.downed_by.retain(|other| *other != number);
+        let should_restart = match machine.state {
+            State::Down => was_down_by_fault,
+            State::Halted { damaged } => !damaged,
+            State::Up | State::Paused => false,
+        };
+        if should_restart && machine.downed_by.is_empty() {
+            self.boot(node, number);
+        } else if was_down_by_fault && !self.nemesis.is_healed() {
+            self.credit_downtime(node);
+        }
+    }
+
+    /// Recomputes the combined effect of all active faults in the category of `changed`.
+    fn recompute_combined_effects(&mut self, changed: &Fault) {
+        if matches!(changed, Fault::Links { .. }) {
+            self.network
+                .set_faults(&mut self.ctx, self.nemesis.link_faults());
+        } else if matches!(changed, Fault::SlowCpu { .. }) {
+            for node in self.config.replicas() {
+                self.machines[node].step_time = self.nemesis.step_time(node);
+            }
+        } else if affects_disk_operations(changed) {
+            for node in self.config.replicas() {
+                self.recompute_disk_faults(node);
+            }
+        }
+    }
+
+    fn recompute_disk_faults(&mut self, node: Node) {
+        let faults = self.nemesis.disk_faults(node);
+        let machine = &mut self.machines[node];
+        if machine.io.faults.full != faults.full {
+            machine.disk.set_full(faults.full);
+        }
+        if !faults.stalled {
+            for op in machine.io.stalled.drain(..) {
+                self.ctx.schedule_after(Span(0), Due::Disk(op));
+            }
+        }
+        machine.io.faults = faults;
+    }
+
+    fn set_clock_drift(&mut self, node: Node, ppm: i32) {
+        let machine = &mut self.machines[node];
+        machine.drifted |= machine.clock.drift(self.ctx.now, ppm);
+        // The deadline now falls at a different true time.
+        machine.wakeup = None;
+        self.set_timer(node);
+    }
+
+    /// Tells the observer and the sessions that links were cut or restored.
+    pub(super) fn on_connectivity_change(&mut self) {
+        self.ctx.emit(&Event::Contacts(&self.network.contacts()));
+        self.update_sessions_after_partition();
+    }
+}

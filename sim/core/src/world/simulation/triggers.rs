@@ -1,0 +1,115 @@
+//! Triggers: outputs of a process just before which a crash or a network fault occurs.
+
+use synod_adapter::ids::Node;
+use synod_adapter::process::{Answer, Output};
+use synod_port::files::{DiskOp, FileName};
+use synod_scenario::fault::{DiskWork, Fault, Moment};
+use synod_scenario::kinds::include;
+
+use super::DynSimulation;
+
+impl DynSimulation<'_> {
+    /// Starts the network faults whose trigger matches the `output` that `node` is about to execute.
+    pub(super) fn start_triggered_faults(&mut self, node: Node, output: &Output) {
+        let mut index = 0;
+        while let Some(active) = self.nemesis.active.get(index) {
+            match &active.fault {
+                Fault::Before(trigger, fault) if self.matches_trigger(node, output, trigger) => {
+                    let (number, fault) = (active.number, fault.clone());
+                    self.nemesis.active.remove(index);
+                    // The end is already scheduled under the same number.
+                    self.start_unscripted_fault(number, &fault, None);
+                }
+                _ => index += 1,
+            }
+        }
+    }
+
+    /// Returns whether `output` of `node` matches `trigger`.
+    pub(super) fn matches_trigger(&self, node: Node, output: &Output, trigger: &Moment) -> bool {
+        match (trigger, output) {
+            (Moment::Send(kinds), Output::Send { bytes, .. }) => {
+                include(kinds, || self.config.subject.reader()?.kind_of(bytes))
+            }
+            (
+                Moment::Sync(prefix),
+                Output::Disk {
+                    what: DiskOp::Sync(file),
+                    ..
+                },
+            ) => {
+                let disk = &self.machines[node].disk;
+                file.as_str().starts_with(&prefix[..]) && disk.is_unsynced(*file)
+            }
+            (Moment::Disk(kind, prefix), Output::Disk { what, .. }) => {
+                matches_disk_op(what, *kind, prefix)
+            }
+            (Moment::CompletesQuorum, Output::Send { bytes, .. }) => {
+                let accepts = self.trackers.accepts.as_ref();
+                accepts.is_some_and(|accepts| accepts.completes(node, bytes))
+            }
+            (Moment::FirstAck, Output::Reply { bytes, .. }) => self.is_first_ack(node, bytes),
+            _ => false,
+        }
+    }
+
+    /// Returns whether `reply` is the first acknowledgement since `node` replaced another leader.
+    pub(super) fn is_first_ack(&self, node: Node, reply: &[u8]) -> bool {
+        let decoded = || self.config.subject.dialect().reply(reply);
+        self.trackers.leaders.is_unheard(node) && matches!(decoded(), Some(Answer::Done { .. }))
+    }
+}
+
+/// Returns whether `op` is of `kind` and acts on a file whose name starts with `prefix`.
+fn matches_disk_op(op: &DiskOp, kind: DiskWork, prefix: &str) -> bool {
+    let has_prefix = |file: &FileName| file.as_str().starts_with(prefix);
+    match (kind, op) {
+        (DiskWork::Create, DiskOp::Create(file))
+        | (DiskWork::Write, DiskOp::Write { file, .. })
+        | (DiskWork::Sync, DiskOp::Sync(file))
+        | (DiskWork::Remove, DiskOp::Remove(file))
+        | (DiskWork::Truncate, DiskOp::Truncate { file, .. }) => has_prefix(file),
+        (DiskWork::Rename, DiskOp::Rename { from, to }) => has_prefix(from) || has_prefix(to),
+        (DiskWork::SyncDir, DiskOp::SyncDir) => true,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use synod_scenario::value::Word;
+
+    #[test]
+    fn disk_trigger_matches_only_its_operation_and_files() {
+        let file = |name| FileName::new(name).expect("the name is valid");
+        let (log, tmp) = (file("log-1"), file("tmp-1"));
+        // In the order of `DiskWork::WORDS`.
+        let operations = [
+            DiskOp::Create(log),
+            DiskOp::Write {
+                file: log,
+                offset: 0,
+                data: [7].into(),
+            },
+            DiskOp::Sync(log),
+            DiskOp::Rename { from: tmp, to: log },
+            DiskOp::Remove(log),
+            DiskOp::Truncate {
+                file: log,
+                length: 0,
+            },
+            DiskOp::SyncDir,
+        ];
+        for (index, (word, kind)) in DiskWork::WORDS.iter().enumerate() {
+            let matching = |prefix| -> Vec<usize> {
+                let matches = |index: &usize| matches_disk_op(&operations[*index], *kind, prefix);
+                (0..operations.len()).filter(matches).collect()
+            };
+            assert_eq!(matching("log"), [index], "{word}");
+            let involves_tmp = matches!(kind, DiskWork::Rename | DiskWork::SyncDir);
+            assert_eq!(!matching("tmp").is_empty(), involves_tmp, "{word}");
+        }
+        assert!(!matches_disk_op(&DiskOp::List, DiskWork::Write, ""));
+    }
+}

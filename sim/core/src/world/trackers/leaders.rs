@@ -1,0 +1,257 @@
+//! Tracks leadership from the messages between replicas. For an engine whose messages show no
+//! leader, the replica that last acknowledged a client request counts as the leader.
+//!
+//! Instrumentation events would be exact, but the leader determines the targets of faults, and a
+//! run must be the same with and without instrumentation.
+
+use synod_adapter::fact::BallotPair;
+use synod_adapter::ids::Node;
+use synod_adapter::time::{Instant, Span};
+
+/// A message that showed its sender acting as leader.
+#[derive(Clone, Copy, Debug)]
+struct LeaderActivity {
+    ballot: BallotPair,
+    time: Instant,
+}
+
+/// The ballots that one replica has used in its messages.
+#[derive(Clone, Copy, Debug, Default)]
+struct ReplicaBallots {
+    /// Its latest message as leader.
+    led: Option<LeaderActivity>,
+    /// The highest ballot at which it has campaigned.
+    campaigned: Option<BallotPair>,
+    /// The highest ballot that it has promised or accepted.
+    promised: Option<BallotPair>,
+    /// The ballot at which it last acted as leader although a higher ballot had already won.
+    deposed: Option<BallotPair>,
+}
+
+/// The leader with the highest ballot so far.
+#[derive(Clone, Copy, Debug)]
+struct Winner {
+    node: Node,
+    ballot: BallotPair,
+}
+
+/// The leadership of the cluster, as its messages show it.
+#[derive(Clone, Debug)]
+pub(crate) struct Roles {
+    replicas: Vec<ReplicaBallots>,
+    highest: Option<Winner>,
+    /// The replica whose acknowledgement a client received last.
+    answered: Option<Node>,
+    /// Whether the winner has replaced another leader and has not acknowledged a request since.
+    unheard: bool,
+    /// The replica that a script step last referred to or isolated as the leader.
+    pub named: Option<Node>,
+    /// The time for which a message as leader shows that its sender still leads.
+    fresh: Span,
+}
+
+/// The news in a message that shows its sender acting as leader.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Shown {
+    Nothing,
+    /// The sender has replaced another leader.
+    Change,
+    /// The sender acts at an outdated ballot for the first time. Holds the leader that deposed it.
+    Deposed(Node),
+}
+
+impl Roles {
+    /// Creates a tracker in which a replica counts as leader for `fresh` after each message as leader.
+    pub fn new(replicas: usize, fresh: Span) -> Self {
+        Self {
+            replicas: vec![ReplicaBallots::default(); replicas],
+            highest: None,
+            answered: None,
+            unheard: false,
+            named: None,
+            fresh,
+        }
+    }
+
+    fn ballots(&self, node: Node) -> &ReplicaBallots {
+        &self.replicas[usize::from(node.0)]
+    }
+
+    fn ballots_mut(&mut self, node: Node) -> &mut ReplicaBallots {
+        &mut self.replicas[usize::from(node.0)]
+    }
+
+    /// Records a campaign. Returns whether `ballot` is higher than in all earlier campaigns of `node`.
+    pub fn campaigned(&mut self, node: Node, ballot: BallotPair) -> bool {
+        raised(&mut self.ballots_mut(node).campaigned, ballot)
+    }
+
+    /// Records a promise or an accept. Returns whether `ballot` is the highest of `node` so far.
+    pub fn pledged(&mut self, node: Node, ballot: BallotPair) -> bool {
+        raised(&mut self.ballots_mut(node).promised, ballot)
+    }
+
+    /// Records that `node` acts as leader at `ballot`.
+    pub fn acted(&mut self, node: Node, ballot: BallotPair, time: Instant) -> Shown {
+        self.ballots_mut(node).led = Some(LeaderActivity { ballot, time });
+        match self.highest {
+            Some(winner) if ballot < winner.ballot => {
+                let is_first = self.ballots_mut(node).deposed.replace(ballot) != Some(ballot);
+                if winner.node != node && is_first {
+                    Shown::Deposed(winner.node)
+                } else {
+                    Shown::Nothing
+                }
+            }
+            previous => {
+                self.highest = Some(Winner { node, ballot });
+                if previous.is_some_and(|previous| previous.node != node) {
+                    self.unheard = true;
+                    Shown::Change
+                } else {
+                    Shown::Nothing
+                }
+            }
+        }
+    }
+
+    /// Records that a client has received an acknowledgement from `node`.
+    pub const fn answered(&mut self, node: Node) {
+        self.answered = Some(node);
+    }
+
+    /// Returns whether `node` has replaced another leader and has not acknowledged a request since.
+    pub fn is_unheard(&self, node: Node) -> bool {
+        self.unheard && self.latest() == Some(node)
+    }
+
+    /// Records that the new leader has acknowledged a request.
+    pub const fn is_heard(&mut self) {
+        self.unheard = false;
+    }
+
+    /// Returns the leader with the highest ballot, or else the replica that last acknowledged a
+    /// request. The replica may be down.
+    pub fn latest(&self) -> Option<Node> {
+        self.highest.map(|winner| winner.node).or(self.answered)
+    }
+
+    /// Returns the role of `node` relative to the leader with the highest ballot.
+    pub fn standing(&self, node: Node) -> Standing {
+        let ballots = self.ballots(node);
+        let led = ballots.led.map(|activity| activity.ballot);
+        let Some(winner) = self.highest else {
+            return ballots
+                .campaigned
+                .map_or(Standing::Follows, |_| Standing::Above);
+        };
+        match ballots.campaigned {
+            _ if winner.node == node => Standing::Leads,
+            Some(ballot) if ballot > winner.ballot => Standing::Above,
+            _ if ballots.deposed.is_some() && ballots.deposed == led => Standing::Deposed,
+            campaigned if campaigned > led => Standing::Below,
+            _ => Standing::Follows,
+        }
+    }
+
+    /// Returns whether `node` has never acted as leader, or last did so below `ballot`.
+    pub fn acted_below(&self, node: Node, ballot: BallotPair) -> bool {
+        self.ballots(node)
+            .led
+            .is_none_or(|last| last.ballot < ballot)
+    }
+
+    /// Returns whether `node` has acted as leader recently, even if at an outdated ballot.
+    pub fn leads(&self, node: Node, now: Instant) -> bool {
+        match self.ballots(node).led {
+            Some(last) => now - last.time <= self.fresh,
+            None => self.highest.is_none() && self.answered == Some(node),
+        }
+    }
+}
+
+/// Raises `highest` to `ballot`, and returns whether that changed it.
+fn raised(highest: &mut Option<BallotPair>, ballot: BallotPair) -> bool {
+    let is_higher = *highest < Some(ballot);
+    *highest = (*highest).max(Some(ballot));
+    is_higher
+}
+
+/// The role of a replica relative to the leader with the highest ballot. The discriminants enter
+/// the coverage features.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Standing {
+    /// The replica is that leader.
+    Leads,
+    /// The replica has campaigned at a higher ballot.
+    Above,
+    /// The replica has campaigned at a lower ballot, and has not led since.
+    Below,
+    /// The replica has kept acting as leader at a lower ballot.
+    Deposed,
+    /// None of the above.
+    Follows,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_higher_ballot_is_a_new_campaign() {
+        let mut tracker = Roles::new(3, Span(10));
+        let ballots = [(1, 0), (1, 0), (3, 0), (2, 0), (3, 0), (4, 0)];
+        let new = ballots.map(|ballot| tracker.campaigned(Node(0), ballot));
+        assert_eq!(new, [true, false, true, false, false, true]);
+        assert!(tracker.campaigned(Node(1), (1, 1)));
+        // Promises are tracked separately from campaigns.
+        assert!(tracker.pledged(Node(0), (2, 1)) && !tracker.pledged(Node(0), (2, 0)));
+    }
+
+    #[test]
+    fn highest_ballot_leads_and_a_deposed_leader_is_reported_once() {
+        let mut tracker = Roles::new(3, Span(10));
+        tracker.answered(Node(2));
+        assert_eq!(tracker.latest(), Some(Node(2)));
+        assert_eq!(tracker.acted(Node(0), (1, 0), Instant(1)), Shown::Nothing);
+        assert_eq!(tracker.acted(Node(1), (2, 1), Instant(2)), Shown::Change);
+        assert_eq!(
+            tracker.acted(Node(0), (1, 0), Instant(3)),
+            Shown::Deposed(Node(1))
+        );
+        assert_eq!(tracker.acted(Node(0), (1, 0), Instant(4)), Shown::Nothing);
+        assert_eq!(tracker.latest(), Some(Node(1)));
+        assert!(tracker.leads(Node(1), Instant(12)) && !tracker.leads(Node(1), Instant(13)));
+    }
+
+    #[test]
+    fn first_ack_is_awaited_only_after_a_leader_change() {
+        let mut tracker = Roles::new(3, Span(10));
+        tracker.acted(Node(0), (1, 0), Instant(1));
+        assert!(!tracker.is_unheard(Node(0)), "r1 replaced no other leader");
+        tracker.acted(Node(1), (2, 1), Instant(2));
+        assert!(tracker.is_unheard(Node(1)) && !tracker.is_unheard(Node(0)));
+        tracker.is_heard();
+        tracker.acted(Node(1), (3, 1), Instant(3));
+        assert!(!tracker.is_unheard(Node(1)));
+    }
+
+    #[test]
+    fn roles_are_relative_to_the_highest_leader() {
+        let mut tracker = Roles::new(5, Span(10));
+        tracker.campaigned(Node(3), (1, 3));
+        let standings = |tracker: &Roles| [0, 1, 2, 3, 4].map(|node| tracker.standing(Node(node)));
+        use Standing::{Above, Below, Deposed, Follows, Leads};
+        assert_eq!(standings(&tracker)[2..], [Follows, Above, Follows]);
+        tracker.campaigned(Node(0), (1, 0));
+        tracker.acted(Node(0), (1, 0), Instant(1));
+        tracker.campaigned(Node(1), (2, 1));
+        tracker.acted(Node(1), (2, 1), Instant(2));
+        tracker.acted(Node(0), (1, 0), Instant(3));
+        tracker.campaigned(Node(4), (3, 4));
+        assert_eq!(standings(&tracker), [Deposed, Leads, Follows, Below, Above]);
+        // A deposed leader that campaigns again counts as a candidate.
+        tracker.campaigned(Node(0), (4, 0));
+        assert_eq!(tracker.standing(Node(0)), Above);
+    }
+}
