@@ -49,7 +49,8 @@ impl Clients {
             next: None,
             next_try: ctx.now + self.workload.attempt_timeout.max(BACKOFF),
         };
-        let sent = network.send(ctx, ctx.client_port(client), 0, target.into(), bytes);
+        let port = ctx.client_port(client);
+        let sent = network.send(ctx, port, 0, target.into(), bytes);
         // Each copy of the message may open a session.
         self.asked_for += if sent == Sent::Twice { 2 } else { 1 };
     }

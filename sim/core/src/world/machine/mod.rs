@@ -11,7 +11,7 @@ use synod_adapter::ids::{FaultNumber, Node};
 use synod_adapter::process::{Now, Process, Subject};
 use synod_adapter::time::{Instant, Span};
 
-pub(super) use self::cluster::{BugCounts, Machines};
+pub(super) use self::cluster::Machines;
 pub(super) use self::crash::{CrashTrigger, Death, PendingCrash, RecoveryCrashes};
 pub(super) use self::disk_faults::{DiskFaultState, DiskFaults, FailureRate, LateWrites};
 pub(super) use self::input::{Busy, Command, INBOX_MAX, SessionChange, SessionNotice, Waiting};
@@ -55,7 +55,7 @@ pub(super) struct ClockSamples {
 }
 
 /// The machine of a replica.
-pub(super) struct Machine {
+pub(crate) struct Machine {
     pub process: Option<Box<dyn Process>>,
     pub state: State,
     /// The number of times that a process was started.
