@@ -319,6 +319,9 @@ mod tests {
         let (fork, _) = found[0]
             .split_once(" (")
             .expect("the message names a check");
-        assert!(fork.starts_with("in a fork where r") && fork.ends_with(" and was heard twice"));
+        assert!(
+            fork.starts_with("in a fork where r")
+                && fork.ends_with(" and had that message duplicated")
+        );
     }
 }

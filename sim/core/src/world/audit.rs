@@ -65,5 +65,5 @@ pub fn listed(nodes: &[Node]) -> String {
 /// Describes a fork in which only `quorum` is running, for the event log and failure messages.
 #[must_use]
 pub fn nobody_but(quorum: &[Node]) -> String {
-    format!("nobody but {} is left", listed(quorum))
+    format!("the only running replicas are {}", listed(quorum))
 }

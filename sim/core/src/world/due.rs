@@ -106,11 +106,11 @@ impl OpKind {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Sync => "sync",
-            Self::SyncNames => "sync of the directory",
+            Self::SyncNames => "directory sync",
             Self::Write => "write",
             Self::Read => "read",
-            Self::Name => "change of a name",
-            Self::List => "list of the names",
+            Self::Name => "directory update",
+            Self::List => "directory listing",
         }
     }
 }

@@ -51,14 +51,14 @@ impl Trial {
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
-            Self::Time => "went on with the others",
-            Self::PowerLoss => "lost its power",
-            Self::Rot => "lost its power and found files rotten",
-            Self::OneRots => "lost its power and found one file rotten",
+            Self::Time => "continued with the other replicas",
+            Self::PowerLoss => "restarted after a power loss",
+            Self::Rot => "lost power and had all copies of a file corrupted",
+            Self::OneRots => "lost power and had one file corrupted",
             Self::DiskLoss => "lost its disk",
-            Self::Twice => "was heard twice",
-            Self::Succession => "saw the leader before leave",
-            Self::Bridge => "heard both leaders alone",
+            Self::Twice => "had that message duplicated",
+            Self::Succession => "outlived the previous leader",
+            Self::Bridge => "was the only replica connected to both leaders",
         }
     }
 
@@ -126,7 +126,7 @@ impl Pledge {
     pub fn words(&self) -> String {
         let verb = match self.word {
             Word::Promise => "promised",
-            Word::Vote => "voted for",
+            Word::Vote => "acknowledged an accept to",
         };
         format!("{} {verb} {}", self.from, self.to)
     }

@@ -47,8 +47,8 @@ pub(super) fn unmet(
         Observed::Behind(replicas) => format!("; {}", replicas.join(", ")),
         Observed::Lag(slots) => format!("; it lacks {slots}"),
         Observed::Operations(count) => format!("; {count} were answered"),
-        Observed::Leader(Some(leader)) => format!("; the last to lead is {leader}"),
-        Observed::Leader(None) => "; nobody has led".to_owned(),
+        Observed::Leader(Some(leader)) => format!("; the most recent leader is {leader}"),
+        Observed::Leader(None) => "; no replica has been leader".to_owned(),
     };
     format!("expected {}{period}{observed}", describe(expectation))
 }

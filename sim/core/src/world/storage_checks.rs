@@ -65,11 +65,11 @@ impl StorageChecks {
     pub fn check_corruption_report(&mut self, node: Node, fact: &Fact) {
         match fact {
             Fact::FoundDamage(file) if !self.injected.explains_damage(node) => {
-                self.record_unexplained(node, &format!("it takes {file} for damaged"), true);
+                self.record_unexplained(node, &format!("it found corruption in {file}"), true);
             }
             // No replica can tell a bad sector from read errors that outlast its retries.
             Fact::Repairs { .. } if !self.injected.reads_kept_failing(node) => {
-                self.check_halt(node, "its log is damaged", true);
+                self.check_halt(node, "it started to repair its log", true);
             }
             _ => {}
         }

@@ -128,11 +128,11 @@ fn message_to_an_unknown_endpoint_fails_the_port_check() {
     };
     let found = verdict(testing::plan(3), &STRAYS);
     assert_eq!((found.0, &*found.1), ("panic", "port"));
-    assert_eq!(found.2, "r1 sends to r8, and there are 3 replicas");
+    assert_eq!(found.2, "r1 sends to r8, but the cluster has 3 replicas");
     static REPLIES: Broken = Broken {
         after: Span::from_millis(700),
         defect: Defect::StrayReply,
     };
     let found = verdict(testing::plan(3), &REPLIES);
-    assert_eq!(found.2, "r1 replies to c200, and there is no such client");
+    assert_eq!(found.2, "r1 replies to c200, but no such client exists");
 }

@@ -302,7 +302,7 @@ impl DynSimulation<'_> {
         self.ctx.mix_digest(Mark::DiskLost, node.0.into(), 0);
         self.ctx.emit(&Event::PowerLost(node));
         self.publish_durable_names(node);
-        let detail = format_args!("all that was on it");
+        let detail = format_args!("all files are lost");
         self.ctx
             .count_storage_effect(Effect::DiskLoss, node, detail);
     }

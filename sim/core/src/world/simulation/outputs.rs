@@ -73,7 +73,7 @@ impl DynSimulation<'_> {
         let replicas = self.ctx.replicas;
         assert!(
             u16::from(to.0) < replicas,
-            "{MISUSE}{node} sends to {to}, and there are {replicas} replicas"
+            "{MISUSE}{node} sends to {to}, but the cluster has {replicas} replicas"
         );
         self.track_message(node, &bytes);
         self.sample_for_fencing(node, to, &bytes);
@@ -102,7 +102,7 @@ impl DynSimulation<'_> {
         }
         assert!(
             usize::from(to.0) < self.clients.count(),
-            "{MISUSE}{node} replies to {to}, and there is no such client"
+            "{MISUSE}{node} replies to {to}, but no such client exists"
         );
         self.audits.quorum_audit_due |= match self.clients.on_sent(&mut self.ctx, to.0, &bytes) {
             Acknowledgement::Sampled => true,

@@ -70,7 +70,7 @@ impl DynSimulation<'_> {
 
     /// Traces the `losses` of the outage, and schedules the boots of `survivors`.
     pub fn start_after_outage(&mut self, survivors: &[Node], losses: &[(Node, PowerReport)]) {
-        self.ctx.emit_fork_start("all lost their power");
+        self.ctx.emit_fork_start("all replicas lost power");
         for (node, report) in losses {
             self.count_lost_data(*node, report);
         }
