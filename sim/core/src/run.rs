@@ -41,6 +41,7 @@ use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::overrides::Override;
 use synod_scenario::choices::priorities::Priorities;
 use synod_scenario::choices::{Branch, Choices, Seeded, Strategy};
+use synod_scenario::fault::Outside;
 use synod_scenario::plan::Plan;
 
 mod branches;
@@ -465,10 +466,15 @@ impl<J: Judge> Run<J> {
         let history = recorder.map(Recorder::into_history);
         let (tale, mut replicas) = teller.map(Teller::into_lines).unwrap_or_default();
         if self.world.is_healed() {
-            let condition = self.plan.heal.others.ailment();
+            let condition = match self.plan.heal.others {
+                Outside::Gone => "kept down",
+                Outside::Deaf => "receives no messages",
+                Outside::Mute => "loses all messages that it sends",
+                Outside::Chained => "reaches only one other replica",
+            };
             for node in self.plan.outside() {
                 if let Some(line) = replicas.get_mut(usize::from(node.0)) {
-                    line.push_str(&format!(", {condition} since the heal"));
+                    line.push_str(&format!(", {condition} since the heal (`heal.others`)"));
                 }
             }
         }

@@ -71,7 +71,7 @@ impl Names {
                     let executed = self.executed.remove(node);
                     self.values.entry(*value).or_insert_with(|| {
                         executed.map_or_else(
-                            || "no new operation".to_owned(),
+                            || format!("no new operation (hash {})", Shown(*value)),
                             |executed| listed(&executed, " and "),
                         )
                     });
@@ -301,6 +301,7 @@ mod tests {
             names.on(&Event::Fact { node, fact });
         }
         assert_eq!(names.value(11), Some("c2's put(k1, p0.1)"));
-        assert_eq!(names.value(12), Some("no new operation"));
+        let empty = format!("no new operation (hash {})", Shown(12_u64));
+        assert_eq!(names.value(12), Some(empty.as_str()));
     }
 }
