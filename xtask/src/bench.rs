@@ -16,14 +16,14 @@ use synod_sweep::pool::Place;
 use synod_sweep::settings::Settings;
 use synod_sweep::shelf;
 
-use crate::{guided, subjects};
+use crate::{pgo, subjects};
 
-mod commands;
+mod engine;
 mod goals;
 pub mod histories;
-pub mod pending;
-mod show;
-mod work;
+mod output;
+pub mod searches;
+mod workload;
 
 /// What `cargo xtask bench` takes.
 #[derive(clap::Args)]
@@ -39,7 +39,7 @@ pub struct Arguments {
     subjects: bool,
     /// What goes to standard output
     #[arg(long, value_enum, default_value_t)]
-    format: show::Format,
+    format: output::Format,
     /// What a build that counts is to count: less of everything, with other seeds, and no table
     #[arg(long, hide = true)]
     rehearse: bool,
@@ -57,9 +57,9 @@ pub struct Arguments {
 /// When a measurement fails, or none is asked for. A missed floor is no error: it is said in the table.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.rehearse {
-        return measured(arguments, 1, &work::REHEARSAL).map(drop);
+        return measured(arguments, 1, &workload::REHEARSAL).map(drop);
     }
-    if !arguments.subjects && !guided::built_this()? {
+    if !arguments.subjects && !pgo::built_this()? {
         return in_guided();
     }
     let times = arguments
@@ -67,9 +67,9 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
         .unwrap_or(if arguments.quick { 1 } else { 5 })
         .max(1);
     let size = if arguments.quick {
-        work::QUICK
+        workload::QUICK
     } else {
-        work::WHOLE
+        workload::WHOLE
     };
     let (figures, notes) = if arguments.subjects {
         (
@@ -85,7 +85,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
             "no figure has `{only}` in its name: `--quick` without `--only` shows them all"
         ));
     }
-    show::print(
+    output::print(
         &figures,
         &notes,
         arguments.format,
@@ -104,7 +104,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
 
 /// Builds what is handed out, and measures with it in a process that is set up as a sweep's workers are.
 fn in_guided() -> Result<(), String> {
-    let program = guided::build()?.join("xtask");
+    let program = pgo::build()?.join("xtask");
     let status = Command::new(&program)
         .args(std::env::args_os().skip(1))
         .envs([KEEPS_MEMORY])
@@ -121,7 +121,7 @@ fn in_guided() -> Result<(), String> {
 fn of_subjects(
     root: &Path,
     times: u64,
-    size: &work::Size,
+    size: &workload::Size,
     only: &str,
 ) -> Result<Vec<Figure>, String> {
     let seeds = format!("{}..{}", size.mix.start, size.mix.end);
@@ -134,7 +134,7 @@ fn of_subjects(
         let speeds = (0..times).map(speed).collect::<Result<Vec<_>, String>>()?;
         Ok(Figure::new(name, "seeds per CPU minute", &speeds))
     };
-    let wanted = work::SUBJECTS
+    let wanted = workload::SUBJECTS
         .iter()
         .filter(|(name, _)| name.contains(only));
     wanted.map(figure).collect()
@@ -143,21 +143,23 @@ fn of_subjects(
 fn measured(
     arguments: &Arguments,
     times: u64,
-    size: &work::Size,
+    size: &workload::Size,
 ) -> Result<(Vec<Figure>, Vec<String>), String> {
     let wanted = |figure: &Figure| figure.name.contains(&arguments.only);
     let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
     let (mut figures, mut notes) = (Vec::new(), Vec::new());
     if any(&goals::ALONE) {
-        figures.extend(alone::figures(times, &work::alone(size)?, &mut |what| {
-            eprintln!("{what}")
-        })?);
+        figures.extend(alone::figures(
+            times,
+            &workload::alone(size)?,
+            &mut |what| eprintln!("{what}"),
+        )?);
     }
     if any(&goals::COMMANDS) {
-        figures.extend(commands::figures(times, size.commands));
+        figures.extend(engine::figures(times, size.commands));
     }
     if any(&[goals::BOOT]) {
-        figures.push(commands::boot(times, size.logged));
+        figures.push(engine::boot(times, size.logged));
     }
     if any(&goals::MIX) {
         let selection = shelf::select(&Settings::default())?;
@@ -173,7 +175,7 @@ fn measured(
         );
         if let Some(seeds) = &size.rates {
             let kinds = mix::kinds(seeds, &mut open).map_err(|broken| broken.0)?;
-            let (figure, below) = work::rates(&kinds);
+            let (figure, below) = workload::rates(&kinds);
             figures.push(figure);
             notes.extend(below);
         }

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use crate::{alone, browser, cargo, guest, published, tidy};
+use crate::{browser, cargo, check_isolation, harness_template, published_bugs, tidy};
 
 /// Seeds of the smoke sweep, far from those that others use.
 const SMOKE_SEEDS: &str = "300000..301000";
@@ -61,9 +61,11 @@ pub fn run(without_tests: bool) -> Result<(), String> {
         "negative",
         &["sweep", "scenarios/negative", "--seeds", "0..200"],
     )?;
-    step("alone", alone::run)?;
-    step("published", published::run)?;
-    step("guest", || guest::run(&guest::Arguments::default()))?;
+    step("alone", check_isolation::run)?;
+    step("published", published_bugs::run)?;
+    step("guest", || {
+        harness_template::run(&harness_template::Arguments::default())
+    })?;
     step("browser", browser::in_ci)?;
     synod("crash points", &["crash-points"])?;
     synod(

@@ -11,7 +11,7 @@ use synod_reports::interval::median_time;
 use synod_reports::table::rounded;
 use synod_sweep::cost::cpu_of_this;
 
-use crate::planted::without_disk;
+use crate::diskless_bugs::without_disk;
 
 /// What to search for, how, and how long.
 #[derive(Args)]

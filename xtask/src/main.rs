@@ -8,22 +8,22 @@ use clap::{Parser, Subcommand};
 // Links the built-in engines and scenarios.
 use synod_sim as _;
 
-mod alone;
 mod bench;
 mod browser;
 mod cargo;
+mod check_isolation;
 mod ci;
+mod diskless_bugs;
 mod explore;
 mod golden;
-mod guest;
-mod guided;
+mod harness_template;
+mod model_check;
 mod mutants;
-mod planted;
-mod portfolio;
-mod published;
+mod pgo;
+mod published_bugs;
 mod subjects;
+mod suite_weights;
 mod tidy;
-mod worlds;
 
 /// What is measured here is what ships, so with the allocator of the `synod` command.
 #[global_allocator]
@@ -66,15 +66,15 @@ enum Chore {
     /// What the page of others' bugs says of scenarios, checks and planted bugs is so
     Published,
     /// Makes a package with `synod new-harness`, outside of the workspace, and tries it
-    Guest(guest::Arguments),
+    Guest(harness_template::Arguments),
     /// Opens pages of runs in a headless browser, and clicks through them
     Browser(browser::Arguments),
     /// Searches the schedules of typed replicas for something that breaks
     Explore(explore::Arguments),
     /// Visits every state of small worlds of typed replicas
-    Worlds(worlds::Arguments),
+    Worlds(model_check::Arguments),
     /// Which share of the mix each scenario should have, by what hunts found in each
-    Portfolio(portfolio::Arguments),
+    Portfolio(suite_weights::Arguments),
     /// Sweeps the adapters of released engines, and says what came of it and how fast that was
     Subjects(subjects::Arguments),
     /// Judges mutants of the engine by a short sweep
@@ -100,15 +100,15 @@ fn main() -> ExitCode {
             Chore::Ci { without_tests } => ci::run(without_tests),
             Chore::Tidy => tidy::run(),
             Chore::Bench(arguments) => bench::run(&root(), &arguments),
-            Chore::Dist => guided::build().map(|folder| println!("{}", folder.display())),
-            Chore::Pending { only, write } => bench::pending::run(&only, write.as_deref()),
-            Chore::Alone => alone::run(),
-            Chore::Published => published::run(),
-            Chore::Guest(arguments) => guest::run(&arguments),
+            Chore::Dist => pgo::build().map(|folder| println!("{}", folder.display())),
+            Chore::Pending { only, write } => bench::searches::run(&only, write.as_deref()),
+            Chore::Alone => check_isolation::run(),
+            Chore::Published => published_bugs::run(),
+            Chore::Guest(arguments) => harness_template::run(&arguments),
             Chore::Browser(arguments) => browser::run(&arguments),
             Chore::Explore(arguments) => explore::run(&arguments),
-            Chore::Worlds(arguments) => worlds::run(&arguments),
-            Chore::Portfolio(arguments) => portfolio::run(&arguments),
+            Chore::Worlds(arguments) => model_check::run(&arguments),
+            Chore::Portfolio(arguments) => suite_weights::run(&arguments),
             Chore::Subjects(arguments) => subjects::run(&root(), &arguments),
             Chore::Mutants(arguments) => mutants::run(&root(), &arguments),
             Chore::Measure { name, folder } => {

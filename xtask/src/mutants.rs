@@ -10,17 +10,17 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-mod blend;
-mod draw;
-mod entry;
-mod judge;
+mod list;
 mod results;
-mod scan;
+mod runner;
+mod sample;
+mod schemata;
+mod test_only_code;
 mod trial;
 
-use entry::{LIST, List, Mutant};
-use judge::Workshop;
+use list::{LIST, List, Mutant};
 use results::{Judge, Outcome, Results};
+use runner::Workshop;
 use trial::{SHORT_SEEDS, Trial};
 
 /// What to do with the mutants.
@@ -64,7 +64,7 @@ pub struct Arguments {
 /// When something cannot be read, built or written, or too many survive unexplained.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.list {
-        return draw::draw(root);
+        return sample::draw(root);
     }
     let (by, long) = (arguments.by, arguments.long);
     if long && by == Judge::Tests {

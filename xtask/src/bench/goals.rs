@@ -1,6 +1,6 @@
 //! Floors and aims. What names a figure here names it where it is measured, too.
 
-use super::work::{ALL_KINDS, KINDS};
+use super::workload::{ALL_KINDS, KINDS};
 
 /// What is to be had.
 pub struct Goal {

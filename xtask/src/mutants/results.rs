@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use serde::Deserialize;
 use synod_reports::table;
 
-use super::entry::{List, Mutant};
+use super::list::{List, Mutant};
 
 /// Why each survivor survived.
 pub const SURVIVORS: &str = "xtask/mutants/survivors.toml";

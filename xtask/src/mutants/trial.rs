@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::blend::CHOSEN;
 use super::results::{Judge, Outcome};
+use super::schemata::CHOSEN;
 
 /// Seeds of the short sweep, which nobody else uses.
 const SHORT: Range<u64> = 70_000_000..70_000_600;

@@ -15,10 +15,10 @@ use serde_json::Value;
 
 use crate::cargo;
 
-use super::blend::{blend, root as blended_root};
-use super::draw::PLACES;
-use super::entry::{List, Mutant};
+use super::list::{List, Mutant};
 use super::results::{Outcome, Results};
+use super::sample::PLACES;
+use super::schemata::{blend, root as blended_root};
 use super::trial::Trial;
 
 /// The crate's root, where the choice is kept.

@@ -13,8 +13,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::cargo;
 
-use super::entry::{LIST, List, Mutant};
-use super::scan::{beside_the_point, covers};
+use super::list::{LIST, List, Mutant};
+use super::test_only_code::{beside_the_point, covers};
 
 /// How many are drawn.
 const SAMPLE: usize = 300;

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::scan::{close, masked};
+use super::test_only_code::{close, masked};
 
 /// The list, from the workspace's folder.
 pub const LIST: &str = "xtask/mutants/list.toml";

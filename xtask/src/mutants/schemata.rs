@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::entry::Mutant;
-use super::scan::body_around;
+use super::list::Mutant;
+use super::test_only_code::body_around;
 
 /// Which mutant is chosen; 0 is none.
 pub const CHOSEN: &str = "SYNOD_MUTANT";

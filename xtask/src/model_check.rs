@@ -8,7 +8,7 @@ use synod_explore::worlds::bounds::{Bounds, Judges, Plan, Reductions, WORLDS, Wo
 use synod_explore::worlds::{Counts, End, search};
 use synod_sweep::cost::cpu_of_this;
 
-use crate::planted::without_disk;
+use crate::diskless_bugs::without_disk;
 
 /// Which worlds, who judges, and how long.
 #[derive(Args)]
