@@ -55,3 +55,8 @@ pub use synod_adapter as adapter;
 pub use synod_builtin as builtin;
 pub use synod_cli::main_with;
 pub use synod_linearizability as linearizability;
+
+/// Compiles the Rust examples of the guide to testing an engine.
+#[cfg(doctest)]
+#[doc = include_str!("../docs/guides/testing-your-engine.md")]
+struct EngineGuide;

@@ -1,191 +1,307 @@
-//! What the README and the documents tell people to paste is what the command takes, and the way from
-//! red to a regression is walked.
+//! Tests the manual: its commands parse, its examples work, and its links and names resolve.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Output};
 
 use clap::Parser as _;
 use synod_cli::Cli;
 use synod_reports::record::Verdict;
 
+const SCENARIO_GUIDE: &str = "sim/docs/guides/writing-a-scenario.md";
+const FAILURE_GUIDE: &str = "sim/docs/guides/reading-a-failure.md";
+
 fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// All documents for people.
-fn documents() -> Vec<PathBuf> {
-    let mut found = vec![
-        root().join("README.md"),
-        root().join("engine/README.md"),
-        root().join("engine/explore/README.md"),
-    ];
-    for folder in ["sim/docs", "xtask/docs"] {
-        let entries = std::fs::read_dir(root().join(folder)).expect("it is there");
-        found.extend(entries.map(|entry| entry.expect("it can be read").path()));
-    }
-    found.sort();
-    found
+/// Reads a file by its absolute path, or its path from the workspace root.
+fn read(path: impl AsRef<Path>) -> String {
+    let path = root().join(path);
+    std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// The words of a shell's line, with simple quotes and without a comment.
-fn words(line: &str) -> Vec<String> {
-    let mut words = vec![String::new()];
-    let mut is_quoted = false;
-    for c in line.chars() {
-        let is_fresh = words.last().is_some_and(String::is_empty);
-        match c {
-            '\'' => is_quoted = !is_quoted,
-            '#' if is_fresh && !is_quoted => break,
-            ' ' if !is_quoted && is_fresh => {}
-            ' ' if !is_quoted => words.push(String::new()),
-            c => words.last_mut().expect("there is one").push(c),
+/// Returns all files below a folder.
+fn files_below(folder: &Path) -> Vec<PathBuf> {
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(folder).expect("the folder exists") {
+        let path = entry.expect("the folder is readable").path();
+        if path.is_dir() {
+            files.extend(files_below(&path));
+        } else {
+            files.push(path);
         }
     }
+    files.sort();
+    files
+}
+
+/// Returns every page of the manual.
+fn pages() -> Vec<PathBuf> {
+    let readmes = ["README.md", "engine/README.md", "engine/explore/README.md"];
+    let mut pages = readmes.map(|path| root().join(path)).to_vec();
+    for folder in ["sim/docs", "xtask/docs"] {
+        pages.extend(files_below(&root().join(folder)));
+    }
+    pages
+}
+
+/// Returns the contents of the fenced code blocks in this language.
+fn code_blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    let blocks = page.split("```").skip(1).step_by(2);
+    blocks
+        .filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'))
+        .collect()
+}
+
+/// Returns the text between each pair of backticks.
+fn code_spans(text: &str) -> impl Iterator<Item = &str> {
+    text.split('`').skip(1).step_by(2)
+}
+
+/// Splits a shell command into words. Handles single quotes, and drops a trailing comment.
+fn shell_words(line: &str) -> Vec<String> {
+    let mut words = Vec::new();
+    let mut word = String::new();
+    let mut is_quoted = false;
+    for c in line.chars() {
+        match c {
+            '\'' => is_quoted = !is_quoted,
+            '#' if word.is_empty() && !is_quoted => break,
+            ' ' if !is_quoted => words.push(std::mem::take(&mut word)),
+            c => word.push(c),
+        }
+    }
+    words.push(word);
     words.retain(|word| !word.is_empty());
     words
 }
 
-/// The commands of a document, without what calls the program.
-fn commands(file: &Path) -> Vec<Vec<String>> {
-    let text = std::fs::read_to_string(file).expect("it can be read");
-    let lines = text.lines();
+/// Returns the arguments of each `synod` command in the shell and YAML blocks of a page.
+fn commands(page: &str) -> Vec<Vec<String>> {
+    let blocks = [code_blocks(page, "sh"), code_blocks(page, "yaml")].concat();
+    let lines = blocks.iter().flat_map(|block| block.lines());
     lines
-        .filter_map(|line| line.trim().strip_prefix("cargo run --release -- "))
-        // What a shell fills in is not known here, nor what comes behind a pipe asked of us.
-        .filter(|line| !line.contains('$'))
-        .map(|line| words(line.split(" | ").next().unwrap_or_default()))
+        .filter_map(|line| {
+            let after_cargo = line.split_once("cargo run --release -- ");
+            line.strip_prefix("synod ")
+                .or(after_cargo.map(|(_, arguments)| arguments))
+        })
+        .map(|line| {
+            // The one template variable in the manual is a shard number.
+            let line = line.replace("${{ matrix.shard }}", "1");
+            shell_words(line.split(" | ").next().unwrap_or_default())
+        })
         .collect()
 }
 
+/// Runs `synod` in a folder.
+fn synod(folder: &Path, arguments: &[impl AsRef<std::ffi::OsStr>]) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_synod"))
+        .args(arguments)
+        .arg("--no-progress")
+        .current_dir(folder)
+        .output()
+        .expect("the binary starts")
+}
+
+/// Returns a command's standard output, followed by its standard error.
+fn printed(output: &Output) -> String {
+    String::from_utf8_lossy(&[&output.stdout[..], &output.stderr[..]].concat()).into_owned()
+}
+
+/// Returns the anchor that GitHub gives a heading.
+fn anchor(heading: &str) -> String {
+    let text = heading.trim_start_matches('#').trim().to_lowercase();
+    text.replace(' ', "-")
+        .replace(|c: char| !c.is_alphanumeric() && c != '-' && c != '_', "")
+}
+
 #[test]
-fn every_command_of_a_document_is_one() {
+fn every_command_in_the_manual_parses() {
     let mut count = 0;
-    for file in documents() {
-        for command in commands(&file) {
-            let all = std::iter::once("synod").chain(command.iter().map(String::as_str));
-            if let Err(error) = Cli::try_parse_from(all) {
-                panic!("{}: {command:?}: {error}", file.display());
+    for path in pages() {
+        for command in commands(&read(&path)) {
+            let words = std::iter::once("synod").chain(command.iter().map(String::as_str));
+            if let Err(error) = Cli::try_parse_from(words) {
+                panic!("{}: {command:?}: {error}", path.display());
             }
             count += 1;
         }
     }
-    assert!(count > 30, "{count} commands");
+    assert!(count > 50, "only {count} commands were found");
 }
 
 #[test]
-fn every_link_of_a_document_leads_somewhere() {
-    for file in documents() {
-        let text = std::fs::read_to_string(&file).expect("it can be read");
-        for link in text.split("](").skip(1) {
+fn every_relative_link_and_anchor_resolves() {
+    for path in pages() {
+        for link in read(&path).split("](").skip(1) {
             let link = link.split(')').next().unwrap_or_default();
-            if !link.contains("://") {
-                let target = file.parent().expect("a folder").join(link);
-                assert!(target.exists(), "{}: {link}", file.display());
+            if link.contains("://") {
+                continue;
+            }
+            let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
+            let target = match file {
+                "" => path.clone(),
+                file => path.with_file_name(file),
+            };
+            assert!(target.exists(), "{}: no file for {link}", path.display());
+            if !fragment.is_empty() {
+                let matches = |line: &str| line.starts_with('#') && anchor(line) == fragment;
+                let has_heading = read(&target).lines().any(matches);
+                assert!(has_heading, "{}: no heading for {link}", path.display());
             }
         }
     }
 }
 
-/// The chapter of others' bugs names scenarios, checks and planted bugs that there are.
 #[test]
-fn what_stops_the_bugs_of_others_is_there() {
-    let file = root().join("sim/docs/bugs-of-others.md");
-    let text = std::fs::read_to_string(file).expect("it can be read");
-    let endings = Verdict::ALL.map(Verdict::name);
-    let checks: Vec<&str> = synod_core::run::checks().chain(endings).collect();
-    let cards = synod_sweep::bug_card::bugs("synod");
-    let (mut scenarios, mut planted) = (0, 0);
-    for line in text.lines().filter(|line| line.starts_with("| ")) {
-        // What was between quotes of code.
-        for word in line.split('`').skip(1).step_by(2) {
-            if word.contains('/') {
-                let scenario = root().join(format!("scenarios/{word}.toml"));
-                assert!(scenario.is_file(), "there is no scenario {word}");
-                scenarios += 1;
-            } else if cards.iter().any(|card| card.name == word) {
-                planted += 1;
-            } else {
-                let is_known = checks.contains(&word) || word == "fsync";
-                assert!(is_known, "{word} is neither a check nor a planted bug");
-            }
-        }
+fn readme_links_to_every_page() {
+    let readme = read("README.md");
+    for path in pages().iter().skip(1) {
+        let path = path.strip_prefix(root()).expect("pages are below the root");
+        let link = format!("]({})", path.display()).replace('\\', "/");
+        assert!(readme.contains(&link), "{} is not linked", path.display());
     }
-    assert!(scenarios > 20 && planted > 20, "{scenarios}, {planted}");
 }
 
-/// What is said to hold the engine to its word is there: scenarios, contracts and planted bugs.
 #[test]
-fn what_holds_the_engine_to_its_word_is_there() {
-    let text = std::fs::read_to_string(root().join("engine/README.md")).expect("it can be read");
-    let features = text.split("\n## ").next().unwrap_or_default();
-    let contracts = sources(&root().join("engine/src"));
-    let cards = synod_sweep::bug_card::bugs("synod");
+fn reference_pages_list_every_command_check_and_milestone() {
+    let page = read("sim/docs/reference/commands.md");
+    let cli = <Cli as clap::CommandFactory>::command();
+    for command in cli.get_subcommands().filter(|it| !it.is_hide_set()) {
+        let name = command.get_name();
+        assert!(page.contains(&format!("`{name}")), "{name} is missing");
+    }
+    let page = read("sim/docs/reference/checks.md");
+    for check in synod_core::run::checks() {
+        assert!(page.contains(&format!("`{check}`")), "{check} is missing");
+    }
+    let page = read("sim/docs/reference/glossary.md");
+    for name in synod_core::glossary::names().milestones {
+        assert!(page.contains(&format!("`{name}`")), "{name} is missing");
+    }
+}
+
+/// `synod-scenario` tests the examples of the generated reference page.
+#[test]
+fn scenario_examples_load_without_warnings_and_pass() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let guide = read(SCENARIO_GUIDE);
+    let examples = code_blocks(&guide, "toml");
+    assert!(examples.len() > 5, "only {} examples", examples.len());
+    for example in examples {
+        let header = if example.starts_with("format = 1") {
+            ""
+        } else {
+            "format = 1\ntitle = \"Example\"\nwhy = \"It is in the manual.\"\n[workload]\n"
+        };
+        let file = folder.path().join("example.toml");
+        std::fs::write(file, format!("{header}{example}")).expect("the folder is writable");
+        for command in [
+            "scenario check example.toml",
+            "scenario try example.toml --seeds 0..4 --bugs none",
+        ] {
+            let output = synod(folder.path(), &shell_words(command));
+            let text = printed(&output);
+            assert!(output.status.success(), "{command}\n{example}\n{text}");
+            assert!(!text.contains("warning"), "{command}\n{example}\n{text}");
+        }
+    }
+}
+
+#[test]
+fn known_failures_example_is_accepted() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let guide = read(FAILURE_GUIDE);
+    let [example] = code_blocks(&guide, "toml")[..] else {
+        panic!("the guide must have exactly one TOML example");
+    };
+    std::fs::write(folder.path().join("known.toml"), example).expect("the folder is writable");
+    let command = "sweep smoke/healthy-3 --seeds 0..1 --known known.toml --out results";
+    let output = synod(folder.path(), &shell_words(command));
+    assert!(output.status.success(), "{}", printed(&output));
+}
+
+#[test]
+fn history_example_is_not_linearizable() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let guide = read("sim/docs/guides/checking-histories.md");
+    let history = code_blocks(&guide, "jsonl")[0];
+    std::fs::write(folder.path().join("history.jsonl"), history).expect("the folder is writable");
+    let output = synod(folder.path(), &commands(&guide)[0]);
+    assert_eq!(output.status.code(), Some(1), "{}", printed(&output));
+}
+
+/// Runs the commands that follow one injected bug, in the README and in the guide.
+#[test]
+fn failure_walkthroughs_run_as_written() {
+    const OUT: &str = "/tmp/red";
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let out = folder.path().display().to_string();
+    let mut walkthrough = commands(&read("README.md"));
+    for command in commands(&read(FAILURE_GUIDE)) {
+        // The sweep already shrinks, and a second search would be slow.
+        if !walkthrough.contains(&command) && command[0] != "shrink" {
+            walkthrough.push(command);
+        }
+    }
+    walkthrough.retain(|command| command.iter().any(|word| word.contains(OUT)));
+    assert!(walkthrough.len() > 5, "{walkthrough:?}");
+    for command in walkthrough {
+        let arguments: Vec<_> = command.iter().map(|word| word.replace(OUT, &out)).collect();
+        let output = synod(&root(), &arguments);
+        let expected = match command[0].as_str() {
+            "sweep" | "replay" | "trace" => 1,
+            _ => 0,
+        };
+        let text = printed(&output);
+        assert_eq!(output.status.code(), Some(expected), "{command:?}\n{text}");
+    }
+    assert!(read(folder.path().join("report.html")).contains("ghost"));
+}
+
+#[test]
+fn published_failures_name_existing_scenarios_checks_and_bugs() {
+    let page = read("sim/docs/bugs-of-others.md");
+    let verdicts = Verdict::ALL.map(Verdict::name);
+    let checks: Vec<&str> = synod_core::run::checks().chain(verdicts).collect();
+    let bugs = synod_sweep::bug_card::bugs("synod");
+    let (mut scenario_count, mut bug_count) = (0, 0);
+    let rows = page.lines().filter(|line| line.starts_with("| "));
+    for name in rows.flat_map(code_spans) {
+        if name.contains('/') {
+            let scenario = root().join(format!("scenarios/{name}.toml"));
+            assert!(scenario.is_file(), "there is no scenario {name}");
+            scenario_count += 1;
+        } else if bugs.iter().any(|bug| bug.name == name) {
+            bug_count += 1;
+        } else {
+            let is_known = checks.contains(&name) || name == "fsync";
+            assert!(is_known, "{name} is neither a check nor an injected bug");
+        }
+    }
+    assert!(scenario_count > 20, "only {scenario_count} scenarios");
+    assert!(bug_count > 20, "only {bug_count} bugs");
+}
+
+#[test]
+fn engine_readme_names_existing_scenarios_assertions_and_bugs() {
+    let page = read("engine/README.md");
+    let features = page.split("\n## ").next().unwrap_or_default();
+    let files = files_below(&root().join("engine/src"));
+    let sources: String = files.iter().map(read).collect();
+    let bugs = synod_sweep::bug_card::bugs("synod");
     let mut counts = [0; 3];
-    for line in features.lines().filter(|line| line.starts_with("| ")) {
-        let cells = line.split('|').skip(2);
-        for (cell, count) in cells.zip(&mut counts) {
-            for word in cell.split('`').skip(1).step_by(2) {
-                let scenario = root().join(format!("scenarios/{word}.toml"));
-                let is_there = scenario.is_file()
-                    || cards.iter().any(|card| card.name == word)
-                    || contracts.contains(&format!("{word},"));
-                assert!(is_there, "{word} is not there");
+    for row in features.lines().filter(|line| line.starts_with("| ")) {
+        for (cell, count) in row.split('|').skip(2).zip(&mut counts) {
+            for name in code_spans(cell) {
+                let exists = root().join(format!("scenarios/{name}.toml")).is_file()
+                    || bugs.iter().any(|bug| bug.name == name)
+                    || sources.contains(&format!("{name},"));
+                assert!(exists, "{name} does not exist");
                 *count += 1;
             }
         }
     }
     assert!(counts.iter().all(|count| *count > 15), "{counts:?}");
-}
-
-/// All that the sources below a folder say.
-fn sources(folder: &Path) -> String {
-    let entries = std::fs::read_dir(folder).expect("the folder is there");
-    let text = |path: PathBuf| {
-        if path.is_dir() {
-            sources(&path)
-        } else {
-            std::fs::read_to_string(path).expect("it can be read")
-        }
-    };
-    entries
-        .map(|entry| text(entry.expect("it can be read").path()))
-        .collect()
-}
-
-/// The README's way from a planted bug to a reproducer, a card, a page and an issue.
-#[test]
-fn the_way_from_red_to_a_regression_can_be_pasted() {
-    let place = tempfile::tempdir().expect("a folder");
-    let red = place.path().display().to_string();
-    let readme = std::fs::read_to_string(root().join("README.md")).expect("it can be read");
-    let way = readme
-        .split("## From red to a regression")
-        .nth(1)
-        .and_then(|rest| rest.split("```").nth(1))
-        .expect("the README has it");
-    let mut seen = Vec::new();
-    for line in way.lines() {
-        let Some(line) = line.strip_prefix("cargo run --release -- ") else {
-            continue;
-        };
-        let words = words(&line.replace("/tmp/red", &red));
-        let output = Command::new(env!("CARGO_BIN_EXE_synod"))
-            .args(&words)
-            .arg("--no-progress")
-            .current_dir(root())
-            .output()
-            .expect("it can be started");
-        let expected = match words[0].as_str() {
-            "sweep" | "replay" | "trace" => 1,
-            _ => 0,
-        };
-        assert_eq!(output.status.code(), Some(expected), "{line}");
-        seen.push(words[0].clone());
-    }
-    assert_eq!(
-        seen,
-        ["bugs", "sweep", "replay", "explain", "trace", "triage"]
-    );
-    let page = std::fs::read_to_string(place.path().join("page.html")).expect("it was written");
-    assert!(page.contains("ghost"));
 }
