@@ -21,7 +21,7 @@ use synod_sweep::pool::{Broken, Pool};
 use synod_sweep::settings::{Item, Keep};
 use synod_sweep::source::Origin;
 
-use crate::card::card;
+use crate::card::{failure_summary, scenario_of};
 use crate::exit;
 use crate::look::{self, Look};
 use crate::narrow::Narrow;
@@ -127,7 +127,8 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
                 global,
             ));
             if record.verdict.is_failure() && !global.quiet {
-                print(&card(report, again));
+                let scenario = scenario_of(&arguments.which.target, &record.scenario);
+                print(&failure_summary(report, scenario.as_ref(), again));
             }
         }
         format @ (Format::Json | Format::Jsonl) => {

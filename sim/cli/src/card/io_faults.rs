@@ -6,16 +6,17 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use synod_check::trace::event::Fate;
-use synod_check::trace::shown::Shown;
+use synod_check::trace::line_kind::LineKind;
 use synod_check::trace::tale::Line;
 use synod_core::world::tally::Effect;
 use synod_reports::table::grouped;
 
-/// The most lines of a section.
-const GROUPS_MAX: usize = 8;
-/// The most lines of a section about the failing slot, which leaves room for the other events.
-const ABOUT_SLOT_MAX: usize = 4;
+use super::lines::LineExt;
+
+/// The maximum number of lines in a section.
+const GROUPS_MAX: usize = 5;
+/// The maximum number of lines about the failing slot, which leaves room for the other events.
+const ABOUT_SLOT_MAX: usize = 2;
 
 /// How likely an event is to have caused the failure, from least to most.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -87,30 +88,30 @@ impl<'a> Groups<'a> {
     }
 }
 
-/// The sections on disk errors and lost messages; empty if the run had none. `message` is the
-/// failure's message, and `slot` the slot that it is about.
-pub(super) fn sections(tale: &[Line], message: &str, slot: Option<u64>) -> String {
-    let disk = disk_errors(tale, message, slot).section("Disk errors in the whole run");
-    disk + &lost_messages(tale, slot).section("Lost or corrupted messages in the whole run")
+/// Returns the sections on disk errors and lost messages, which are empty if the run had none.
+/// `message` is the failure's message, and `slot` is the slot that the failure involves.
+pub(super) fn sections(log: &[Line], message: &str, slot: Option<u64>) -> String {
+    let disk = disk_errors(log, message, slot).section("Disk errors in the whole run");
+    disk + &lost_messages(log, slot).section("Lost or corrupted messages in the whole run")
 }
 
 fn is_about(line: &Line, slot: Option<u64>) -> bool {
-    let both = line.about.slots.zip(slot);
-    both.is_some_and(|((first, last), slot)| (first..=last).contains(&slot))
+    // A promise covers all later slots, so it is seldom about the failing one.
+    slot.is_some_and(|slot| line.covers(slot)) && !line.is_promise_message()
 }
 
-fn disk_errors<'a>(tale: &'a [Line], message: &str, slot: Option<u64>) -> Groups<'a> {
-    let named: BTreeSet<&str> = message.split(|it: char| !it.is_alphanumeric()).collect();
+fn disk_errors<'a>(log: &'a [Line], message: &str, slot: Option<u64>) -> Groups<'a> {
+    let named: BTreeSet<&str> = message.split(|c: char| !c.is_alphanumeric()).collect();
     let mut groups = Groups::default();
     // A replica's first error after it accepted a value in the slot may have lost that accept.
     let mut has_accepted = BTreeSet::new();
-    for line in tale {
+    for line in log {
         let Some(replica) = line.about.nodes.first().map(String::as_str) else {
             continue;
         };
-        match line.about.kind.as_deref() {
-            Some("votes") if is_about(line, slot) => _ = has_accepted.insert(replica),
-            Some("disk-error") => {
+        match line.kind() {
+            LineKind::Accept if is_about(line, slot) => _ = has_accepted.insert(replica),
+            LineKind::DiskError => {
                 let relevance = if has_accepted.remove(replica) {
                     Relevance::AboutSlot
                 } else if named.contains(replica) {
@@ -126,13 +127,13 @@ fn disk_errors<'a>(tale: &'a [Line], message: &str, slot: Option<u64>) -> Groups
     groups
 }
 
-fn lost_messages(tale: &[Line], slot: Option<u64>) -> Groups<'_> {
+fn lost_messages(log: &[Line], slot: Option<u64>) -> Groups<'_> {
     let mut groups = Groups::default();
     let mut previous = None;
-    for line in tale {
+    for line in log {
         let effect = line.about.kind.as_deref().and_then(Effect::named);
         let is_overridden = std::mem::replace(&mut previous, effect) == Some(Effect::Override);
-        let Some(cause) = effect.filter(|cause| is_loss(line, *cause)) else {
+        let Some(cause) = effect.filter(|_| line.is_loss()) else {
             continue;
         };
         let (relevance, key) = if is_about(line, slot) {
@@ -147,58 +148,33 @@ fn lost_messages(tale: &[Line], slot: Option<u64>) -> Groups<'_> {
     groups
 }
 
-/// Whether `cause` lost or corrupted the message. On a session link it may only have delayed it.
-fn is_loss(line: &Line, cause: Effect) -> bool {
-    let ending = |fate| format!(" {}: {}", Shown(fate), cause.name());
-    let mut fates = [Fate::Lost, Fate::Damaged].into_iter();
-    fates.any(|fate| line.text.ends_with(&ending(fate)))
-}
-
-/// The start of a line about a message, such as `r1 to r2 accept`. A corrupted message has its
-/// length in place of a kind.
+/// Returns the sender, the receiver and the type of a message that a fault affected.
 fn route_and_kind(line: &Line) -> String {
-    let words = line.text.split(' ').take(4);
-    words.filter(|word| word.parse::<u64>().is_err()).collect()
+    let kind = match line.kind() {
+        LineKind::MessageFault { message, .. } => message,
+        _ => None,
+    };
+    format!(
+        "{} {}",
+        line.about.nodes.join(" "),
+        kind.unwrap_or_default()
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use crate::card::card;
-    use synod_sweep::job::{Report, execute};
-    use synod_sweep::settings::{Item, Keep, Settings, Target};
-    use synod_sweep::shelf;
+    use crate::card::tests::{first_failure, rows_of};
 
-    /// The first failing run of a scenario among 40 seeds, with its event log.
-    fn first_failure(scenario: &str, bug: Option<&str>) -> Report {
-        let settings = Settings {
-            scenarios: vec![scenario.to_owned()],
-            bug: bug.map(str::to_owned),
-            ..Settings::default()
-        };
-        let name = shelf::select(&settings).expect("it loads").names.remove(0);
-        let mut source = shelf::open(&settings).expect("it loads");
-        let mut reports = (0..40).map(|seed| {
-            let target = Target::Scenario(name.clone(), seed);
-            let item = Item {
-                number: 0,
-                target,
-                keep: Keep::Story,
-            };
-            execute(source.as_mut(), &settings, &item, &mut |_| ()).expect("it has a plan")
-        });
-        let failure = reports.find(|report| report.line.record.verdict.is_failure());
-        failure.unwrap_or_else(|| panic!("{scenario} does not fail with {bug:?}"))
-    }
-
-    /// The summary of a script that fails its last step, seconds after `steps`.
+    /// Returns the summary of a script whose last step fails, seconds after `steps`.
     fn summary_of(steps: &str) -> String {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a temporary folder can be created");
         let file = folder.path().join("x.toml");
         let text = format!(
             "format = 1;title = 't';why = 'w';workload.rate = '40/s';heal.at = '9s';{steps};\
              [[step]];at = '8s';expect = {{ halted = 'r1', within = '100ms' }}"
         );
-        std::fs::write(&file, text.replace(';', "\n")).expect("it is writable");
+        std::fs::write(&file, text.replace(';', "\n")).expect("the folder is writable");
         card(&first_failure(&file.to_string_lossy(), None), "synod")
     }
 
@@ -209,11 +185,11 @@ mod tests {
              [[step]];at = '2s';hold = '300ms';sync-failure = 'r3'",
         );
         assert!(
-            summary.contains(" of r2 fails: the disk is full"),
+            summary.contains("at r2: write fails: the disk is full"),
             "{summary}"
         );
         assert!(
-            summary.contains("a sync of r3 fails: I/O error"),
+            summary.contains("at r3: sync fails: I/O error"),
             "{summary}"
         );
     }
@@ -227,12 +203,9 @@ mod tests {
             let summary = summary_of(&format!(
                 "network.loss = '10%';{fault};[[step]];campaign = 'r2'"
             ));
-            let losses: Vec<&str> = summary
-                .lines()
-                .filter(|it| it.contains("is lost"))
-                .collect();
+            let losses = rows_of(&summary, "Lost or corrupted messages");
             assert_eq!(losses.len(), 2, "{summary}");
-            assert!(losses[0].contains("r2 to r3 prepare"), "{summary}");
+            assert!(losses[0].contains("r2 to r3: prepare"), "{summary}");
             assert!(
                 losses[1].contains("network.loss (the last of "),
                 "{summary}"
@@ -250,10 +223,9 @@ mod tests {
     fn the_failed_sync_behind_an_injected_bug_is_shown() {
         for bug in ["fsync-retry-trusted", "fsync-error-ignored"] {
             let summary = card(&first_failure("storage/failed-sync", Some(bug)), "synod");
-            let section = summary.split("Disk errors in the whole run").nth(1);
-            let section = section.and_then(|rest| rest.split("\n\n").next());
+            let errors = rows_of(&summary, "Disk errors in the whole run");
             assert!(
-                section.is_some_and(|it| it.contains("a sync of r")),
+                errors.iter().any(|row| row.contains(": sync fails")),
                 "{summary}"
             );
         }

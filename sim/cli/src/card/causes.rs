@@ -1,0 +1,332 @@
+//! Selects the events that bear on a failure, wherever they are in the run.
+//!
+//! Each function follows one suspect through the event log and returns positions in it. Every such
+//! thread has its own row limit, so a busy thread cannot crowd out the others, and the sum of the
+//! limits bounds the length of the summary.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use synod_adapter::fact::BallotPair;
+use synod_adapter::time::Span;
+use synod_check::trace::event::Fate;
+use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::tale::Line;
+
+use super::lines::{LineExt, last, positions};
+use super::operation::Operation;
+use super::rows::trim;
+use super::suspects::Suspects;
+
+/// The row limit for the accepts and commits of all slots together.
+const SLOT_STEP_ROWS: usize = 10;
+/// The row limit for the messages about all slots together.
+const SLOT_MESSAGE_ROWS: usize = 12;
+/// The row limit for the elections.
+const BALLOT_ROWS: usize = 8;
+/// The row limit for the crashes and recoveries of the suspect, and separately of its peers.
+const DISRUPTION_ROWS: usize = 8;
+/// The row limit for each of the smaller threads.
+const MINOR_ROWS: usize = 4;
+
+/// The time after a send within which a corruption on its link is attributed to that message.
+const IN_FLIGHT_MAX: Span = Span::from_millis(100);
+
+/// Faults that the replicas' own lines already show, such as `r1 is killed`.
+const SELF_EVIDENT_FAULTS: [&str; 3] = ["kill", "power-loss", "pause"];
+
+/// Returns the positions in `log` of the events that bear on `suspects`.
+pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
+    let replica = suspects.replica.as_deref().unwrap_or_default();
+    let mut selected = BTreeSet::new();
+
+    // The events that involve a suspect directly. The first of them starts the period of interest.
+    let slots = suspects.slots.len();
+    for &slot in &suspects.slots {
+        let steps = slot_steps(log, slot, replica);
+        selected.extend(trim(log, steps, SLOT_STEP_ROWS / slots));
+        let messages = slot_messages(log, slot, replica);
+        selected.extend(trim(log, messages, SLOT_MESSAGE_ROWS / slots));
+    }
+    selected.extend(suspects.operations.iter().flat_map(Operation::events));
+    if suspects.has_trigger {
+        selected.extend(log.len().checked_sub(1));
+        selected.extend(last_input(log, replica));
+    } else {
+        selected.extend(last_progress(log, replica));
+    }
+    if suspects.has_trigger && slots == 0 && !suspects.is_about_result {
+        selected.extend(recent_activity(log, replica));
+    }
+    // Without a trigger or a slot, the cause can be anywhere in the run.
+    let first = selected
+        .first()
+        .filter(|_| suspects.has_trigger || slots > 0);
+    let start = first.copied().unwrap_or_default();
+
+    // The circumstances of those events.
+    selected.extend(corruptions(log, &selected));
+    selected.extend(absences(log));
+    let ballots = ballots(log, suspects, &selected);
+    let fsyncs = fsyncs_after_accepts(log, suspects, &selected);
+    selected.extend(trim(log, fsyncs, MINOR_ROWS));
+    selected.extend(trim(log, elections(log, &ballots, replica), BALLOT_ROWS));
+    selected.extend(disruptions(log, start, replica));
+    selected.extend(faults(log, start, &selected));
+    selected.extend(disk_activity(log, suspects, replica));
+    if suspects.is_about_result {
+        let reply = suspects.operations.first().and_then(Operation::reply);
+        let before_reply = &log[..reply.unwrap_or(log.len())];
+        selected.extend(last_contacts(before_reply, replica));
+        selected.extend(last_progress(before_reply, replica));
+    }
+    selected
+}
+
+/// Returns who accepted and committed `slot`, and what `replica` and the clients did with it.
+fn slot_steps(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
+    let of_slot = |line: &Line| line.covers(slot) && line.about.nodes.len() == 1;
+    let mut seen = BTreeSet::new();
+    let is_informative = |position: &usize| {
+        let line = &log[*position];
+        match line.kind() {
+            LineKind::Accept | LineKind::Completion { .. } => true,
+            // Of the peers, only the first to commit each value is of interest.
+            LineKind::Commit => {
+                let is_first = seen.insert(line.text.split_once(' ').map(|(_, rest)| rest));
+                is_first || line.involves(replica)
+            }
+            _ => line.involves(replica),
+        }
+    };
+    positions(log, 0, of_slot).filter(is_informative).collect()
+}
+
+/// Returns the messages about `slot` that `replica` sent or received, and those that were lost or
+/// duplicated. A promise is included if it could have reported an accept of the slot.
+fn slot_messages(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
+    let is_accept = |line: &Line| line.covers(slot) && line.kind() == LineKind::Accept;
+    let first_accept = log.iter().position(is_accept);
+    let of_slot = |line: &Line| line.covers(slot) && line.about.nodes.len() == 2;
+    let is_informative = |position: &usize| {
+        let line = &log[*position];
+        if line.is_promise_message() {
+            let could_report = first_accept.is_some_and(|accept| accept < *position);
+            return could_report
+                && (line.is_delivery() || line.is_send() && line.actor() == Some(replica));
+        }
+        match line.kind() {
+            LineKind::MessageFault { fate, .. } => {
+                line.is_loss() || fate == Fate::Again && line.involves(replica)
+            }
+            _ => line.actor() == Some(replica),
+        }
+    };
+    positions(log, 0, of_slot).filter(is_informative).collect()
+}
+
+/// Returns the last event at which `replica` advanced its applied index.
+fn last_progress(log: &[Line], replica: &str) -> Option<usize> {
+    let is_progress = |line: &Line| line.is_step_of(replica, &["applies", "installs"]);
+    log.iter().rposition(is_progress)
+}
+
+/// Returns the message that `replica` was handling at the end of `log`, if any.
+fn last_input(log: &[Line], replica: &str) -> Option<usize> {
+    let is_input = |line: &Line| line.is_delivery() && line.actor() == Some(replica);
+    let input = log.iter().rposition(is_input)?;
+    (log[input].time == log.last()?.time).then_some(input)
+}
+
+/// Returns the last events at `replica`.
+fn recent_activity(log: &[Line], replica: &str) -> Vec<usize> {
+    let at_replica = |line: &Line| line.actor() == Some(replica) && !line.is_loss();
+    last(2 * MINOR_ROWS, positions(log, 0, at_replica))
+}
+
+/// Returns the last message that `replica` received from each peer, which shows whether it is cut
+/// off.
+fn last_contacts(log: &[Line], replica: &str) -> Vec<usize> {
+    let from_peer = |line: &Line| {
+        line.is_delivery() && line.actor() == Some(replica) && line.client().is_none()
+    };
+    let by_sender: BTreeMap<_, _> = positions(log, 0, from_peer)
+        .map(|position| (&log[position].about.nodes[0], position))
+        .collect();
+    let in_order: BTreeSet<usize> = by_sender.into_values().collect();
+    last(MINOR_ROWS, in_order.into_iter())
+}
+
+/// Returns the corruption of each selected message that was neither delivered nor lost. A corrupted
+/// message cannot be decoded, so it has no tags and is taken to be the next on the same link.
+fn corruptions(log: &[Line], selected: &BTreeSet<usize>) -> Vec<usize> {
+    let corruption_of = |&send: &usize| {
+        let sent = &log[send].about;
+        let on_link = || positions(log, send + 1, |line| line.about.nodes == sent.nodes);
+        let is_accounted_for = on_link().any(|position| {
+            let Line { about, .. } = &log[position];
+            (about.slots, about.ballot) == (sent.slots, sent.ballot)
+                && (log[position].is_delivery() || log[position].is_loss())
+        });
+        let is_corruption = |position: &usize| {
+            let kind = log[*position].kind();
+            matches!(kind, LineKind::MessageFault { fate, .. } if fate == Fate::Damaged)
+        };
+        let corruption = on_link().find(is_corruption)?;
+        let delay = log[corruption].time - log[send].time;
+        (!is_accounted_for && delay < IN_FLIGHT_MAX).then_some(corruption)
+    };
+    let is_send = |position: &&usize| log[**position].is_send();
+    let found = selected.iter().filter(is_send).filter_map(corruption_of);
+    found.take(MINOR_ROWS).collect()
+}
+
+/// Returns the crash, halt or pause of each replica that is not running at the end of `log`.
+fn absences(log: &[Line]) -> Vec<usize> {
+    let latest: BTreeMap<_, _> = positions(log, 0, |line| line.new_status().is_some())
+        .map(|position| (log[position].actor(), position))
+        .collect();
+    let is_absent =
+        |at: &usize| matches!(log[*at].new_status(), Some("down" | "halted" | "paused"));
+    latest.into_values().filter(is_absent).collect()
+}
+
+/// Returns the ballots that the failure names, those of the `selected` events, and the ballot of
+/// the latest leader.
+fn ballots(log: &[Line], suspects: &Suspects, selected: &BTreeSet<usize>) -> BTreeSet<BallotPair> {
+    let latest_election = log.iter().rfind(|line| line.is_step(&["leads"]));
+    let lines = selected.iter().map(|&position| &log[position]);
+    let ballots = lines
+        .chain(latest_election)
+        .filter_map(|line| line.about.ballot);
+    ballots.chain(suspects.mentions.ballots.clone()).collect()
+}
+
+/// Returns when the owner of each of `ballots` became leader and stepped down, and when `replica`
+/// campaigned at the ballot or promised it.
+fn elections(log: &[Line], ballots: &BTreeSet<BallotPair>, replica: &str) -> Vec<usize> {
+    let is_election = |line: &Line| {
+        let is_suspect = line.about.ballot.is_some_and(|b| ballots.contains(&b));
+        is_suspect
+            && (line.kind() == LineKind::LeaderChange || line.is_step_of(replica, &["promises"]))
+    };
+    positions(log, 0, is_election).collect()
+}
+
+/// Returns, for each selected accept, the event that decided whether it became durable: its
+/// replica's next fsync, disk error or crash. A successful fsync is included only if the
+/// failure is about what is on disk.
+fn fsyncs_after_accepts(
+    log: &[Line],
+    suspects: &Suspects,
+    selected: &BTreeSet<usize>,
+) -> Vec<usize> {
+    let outcome_of = |&accept: &usize| {
+        let acceptor = log[accept].actor()?;
+        let decides = |line: &Line| {
+            line.is_step_of(acceptor, &["sync", "disk-error"])
+                || line.involves(acceptor) && line.new_status() == Some("down")
+        };
+        // An fsync of another file can come in between, and a failed one can persist some sectors.
+        let next: Vec<usize> = positions(log, accept, decides).take(3).collect();
+        let error = next
+            .iter()
+            .find(|&&at| log[at].kind() == LineKind::DiskError);
+        let outcome = *error.or(next.first())?;
+        let is_routine = log[outcome].kind() == LineKind::FileSync;
+        (!is_routine || suspects.mentions.is_about_disk).then_some(outcome)
+    };
+    let accepts = selected
+        .iter()
+        .filter(|&&at| log[at].kind() == LineKind::Accept);
+    let outcomes: BTreeSet<usize> = accepts.filter_map(outcome_of).collect();
+    outcomes.into_iter().collect()
+}
+
+/// Returns the crashes, data losses and recoveries from position `start` on. For `replica`, the
+/// period is extended back to its last crash, since its state stems from that recovery.
+fn disruptions(log: &[Line], start: usize, replica: &str) -> Vec<usize> {
+    let own = |line: &Line| line.involves(replica);
+    let has_stopped = |line: &Line| matches!(line.new_status(), Some("down" | "halted"));
+    let last_crash = log.iter().rposition(|line| own(line) && has_stopped(line));
+    let own_start = last_crash.map_or(start, |crash| crash.min(start));
+    let of_replica = positions(log, own_start, |line| own(line) && line.is_disruption());
+    let is_of_peer = |line: &Line| !own(line) && !line.is_step(&["installs"]);
+    let of_peers = positions(log, start, |line| is_of_peer(line) && line.is_disruption());
+    // Corruption can lie unnoticed for a long time.
+    let old_losses = positions(&log[..own_start], 0, |line| {
+        own(line) && line.is_data_loss()
+    });
+    let mut selected = trim(log, of_replica.collect(), DISRUPTION_ROWS);
+    selected.extend(trim(log, of_peers.collect(), DISRUPTION_ROWS));
+    selected.extend(last(MINOR_ROWS / 2, old_losses));
+    selected
+}
+
+/// Returns the start and end of the faults that were active from position `start` on. A fault that
+/// affected one of the `selected` messages takes precedence, and then the most recent.
+fn faults(log: &[Line], start: usize, selected: &BTreeSet<usize>) -> Vec<usize> {
+    let mut faults = fault_spans(log);
+    faults.retain(|span| span.end.is_none_or(|end| end >= start));
+    faults.retain(|span| !SELF_EVIDENT_FAULTS.contains(&span.name));
+    faults.sort_by_key(|span| {
+        let mut during = selected.range(span.start..span.end.unwrap_or(log.len()));
+        let is_cause = during.any(|&at| log[at].about.kind.as_deref() == Some(span.name));
+        (is_cause, span.end.is_none(), span.start)
+    });
+    let kept = faults.iter().rev().take(MINOR_ROWS);
+    kept.flat_map(|span| [Some(span.start), span.end])
+        .flatten()
+        .collect()
+}
+
+/// The period in which a fault was active, as positions in the event log.
+struct FaultSpan<'a> {
+    name: &'a str,
+    start: usize,
+    /// `None` if the fault was still active at the failure. An instantaneous fault ends at `start`.
+    end: Option<usize>,
+}
+
+/// Pairs the start of each fault with its end.
+fn fault_spans(log: &[Line]) -> Vec<FaultSpan<'_>> {
+    // The two lines of a fault differ only in their last word.
+    let fault_at = |position: usize| log[position].text.rsplit_once(' ').map(|(fault, _)| fault);
+    let mut spans: Vec<FaultSpan<'_>> = Vec::new();
+    for (position, line) in log.iter().enumerate() {
+        let LineKind::Fault { name, stage } = line.kind() else {
+            continue;
+        };
+        match stage {
+            "begins" | "happens" => spans.push(FaultSpan {
+                name,
+                start: position,
+                end: (stage == "happens").then_some(position),
+            }),
+            "ends" => {
+                let mut open = spans.iter_mut().filter(|span| span.end.is_none());
+                if let Some(span) = open.find(|span| fault_at(span.start) == fault_at(position)) {
+                    span.end = Some(position);
+                }
+            }
+            _ => {}
+        }
+    }
+    spans
+}
+
+/// Returns the last fsyncs and disk errors of `replica` if the failure is about durability, and the
+/// first and last use of each file that the failure names.
+fn disk_activity(log: &[Line], suspects: &Suspects, replica: &str) -> Vec<usize> {
+    let mut selected = Vec::new();
+    for file in suspects.mentions.files.iter().take(1) {
+        let mut uses = positions(log, 0, |line| line.involves(replica) && line.mentions(file));
+        selected.extend(uses.next().into_iter().chain(uses.next_back()));
+    }
+    if suspects.mentions.is_about_durability {
+        let of_files = |line: &Line| line.is_step_of(replica, &["sync", "disk-error"]);
+        let of_directory = |line: &Line| line.is_step_of(replica, &["sync-directory"]);
+        selected.extend(last(MINOR_ROWS - 1, positions(log, 0, of_files)));
+        selected.extend(log.iter().rposition(of_directory));
+    }
+    selected
+}

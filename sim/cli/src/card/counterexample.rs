@@ -1,0 +1,50 @@
+//! Locates a linearizability violation in the event log.
+
+use synod_check::trace::line_kind::LineKind;
+use synod_check::verdict::histories::LINEARIZABILITY;
+use synod_linearizability::checker::answer::text::said;
+use synod_linearizability::history::recorded::Recorded;
+use synod_sweep::job::Report;
+use synod_sweep::page::run::{read_back, why};
+
+/// The operation that cannot be linearized.
+pub(super) struct Counterexample {
+    /// The position of the operation's completion in the event log.
+    pub(super) position: usize,
+    /// The anomaly in one sentence, such as `c3 saw p0.1, after p1.2 was acknowledged at #4`.
+    pub(super) description: String,
+}
+
+impl Counterexample {
+    /// Returns the counterexample if the run, or an audit of it, violated linearizability.
+    pub(super) fn find(report: &Report, message: &str) -> Option<Self> {
+        let is_direct = report.line.record.check.as_deref() == Some(LINEARIZABILITY);
+        if !is_direct && !message.contains(&format!("({LINEARIZABILITY})")) {
+            return None;
+        }
+        let history = read_back(report.history.as_ref()?)?;
+        let explanation = why(message, &history)?;
+        // Two events can share a number where a run forks, so the process must match too.
+        let position_of = |operation: &Recorded, event: u64| {
+            let name = history.processes.get(operation.process as usize)?;
+            report.tale.iter().position(|line| {
+                line.number == event
+                    && matches!(
+                        line.kind(),
+                        LineKind::Invocation { process } | LineKind::Completion { process }
+                            if process.to_string() == name.to_string()
+                    )
+            })
+        };
+        let client_of = |operation: &Recorded| {
+            let invocation = position_of(operation, operation.call);
+            let client = invocation.and_then(|position| report.tale[position].about.nodes.first());
+            client.cloned().unwrap_or_default()
+        };
+        let operation = &history.operations[explanation.operation as usize];
+        Some(Self {
+            position: position_of(operation, operation.ret)?,
+            description: said(&history, &explanation, client_of),
+        })
+    }
+}

@@ -1,0 +1,48 @@
+//! Finds and formats the `title` and `why` of a failed run's scenario.
+
+use synod_core::glossary::names;
+use synod_scenario::library::{Library, cell_of, resolve};
+use synod_scenario::model::Scenario;
+
+/// The width of the text beside a label, in characters.
+const TEXT_WIDTH: usize = 88;
+
+/// Returns the scenario called `name` that the command-line argument `target` selects.
+///
+/// The `title` and `why` of a reproducer are generated and say nothing about its purpose, so the
+/// scenario from which it was made is preferred if that is in the standard library.
+pub(crate) fn scenario_of(target: &str, name: &str) -> Option<Scenario> {
+    let mut selected = resolve(target, &[], &names()).ok()?.into_iter();
+    let scenario = selected.find(|scenario| {
+        scenario.repro.is_some() || cell_of(&scenario.name).0 == cell_of(name).0
+    })?;
+    if scenario.repro.is_some() {
+        return in_library(name).or(Some(scenario));
+    }
+    Some(scenario)
+}
+
+/// Returns the scenario called `name` from the standard library.
+pub(super) fn in_library(name: &str) -> Option<Scenario> {
+    let library = Library::standard(&names()).ok()?;
+    library.all(name, &[]).ok()?.into_iter().next()
+}
+
+/// Formats the scenario's `title` and `why` as labelled lines of the summary's header.
+pub(super) fn describe(scenario: &Scenario) -> String {
+    labelled("scenario", &scenario.title) + &labelled("why", &scenario.why)
+}
+
+fn labelled(label: &str, text: &str) -> String {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split_whitespace() {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() < TEXT_WIDTH => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    format!("  {label:8} {}\n", lines.join("\n           "))
+}

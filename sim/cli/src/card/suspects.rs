@@ -1,0 +1,264 @@
+//! Works out which replica, slots, ballots and client operations a failure involves.
+
+use std::collections::BTreeMap;
+
+use synod_adapter::fact::BallotPair;
+use synod_check::trace::line_kind::LineKind;
+use synod_check::trace::shown::Shown;
+use synod_check::trace::tale::Line;
+
+use super::lines::{LineExt, is_replica};
+use super::operation::Operation;
+use crate::narrow::Narrow;
+
+/// The maximum number of slots that are followed through the event log.
+const SLOTS_MAX: usize = 2;
+/// The maximum number of client operations that are followed through the event log.
+const OPERATIONS_MAX: usize = 3;
+
+/// The names and numbers in a failure's message, each in order of appearance.
+///
+/// Messages also come from the assertions of third-party engines, so this is a heuristic. A word
+/// that it misreads only adds irrelevant events to the summary.
+#[derive(Default, PartialEq, Eq, Debug)]
+pub(super) struct Mentions {
+    /// The replicas, except that a halted replica comes first.
+    pub(super) replicas: Vec<String>,
+    pub(super) slots: Vec<u64>,
+    pub(super) ballots: Vec<BallotPair>,
+    pub(super) key: Option<String>,
+    /// Values that the workload wrote, such as `p2.117`.
+    pub(super) values: Vec<String>,
+    /// Event numbers, which are written as `#4711`.
+    pub(super) events: Vec<u64>,
+    /// Words that may be file names, such as `log-00000013`.
+    pub(super) files: Vec<String>,
+    /// Whether the message is about what is on disk.
+    pub(super) is_about_disk: bool,
+    /// Whether the message is about what one replica has made durable.
+    pub(super) is_about_durability: bool,
+}
+
+impl Mentions {
+    pub(super) fn parse(message: &str) -> Self {
+        // The replicas in the description of a fork are not the ones at fault.
+        let in_fork = message.strip_prefix("in a fork where ");
+        let violation = in_fork.and_then(|rest| rest.split_once(": "));
+        let message = violation.map_or(message, |(_, violation)| violation);
+        let is_edge = |c: char| !c.is_ascii_alphanumeric() && c != '#';
+        let words = message.split_whitespace();
+        let words: Vec<&str> = words.map(|word| word.trim_matches(is_edge)).collect();
+        let mut found = Self::default();
+        for (index, &word) in words.iter().enumerate() {
+            let previous = index.checked_sub(1).map(|index| words[index]);
+            match previous {
+                Some("slot" | "position" | "index") => {
+                    let slot = word.split('.').next().and_then(|slot| slot.parse().ok());
+                    add_new(&mut found.slots, slot);
+                }
+                Some("key") if found.key.is_none() => found.key = Some(word.to_owned()),
+                _ => {}
+            }
+            if is_replica(word) && words[index + 1..].iter().take(2).any(|w| *w == "halted") {
+                found.replicas.retain(|replica| replica != word);
+                found.replicas.insert(0, word.to_owned());
+            }
+            let event = word.strip_prefix('#').and_then(|n| n.parse().ok());
+            let is_file = word.contains('-') && word.ends_with(|c: char| c.is_ascii_digit());
+            add_new(&mut found.replicas, is_replica(word).then(|| word.into()));
+            add_new(&mut found.ballots, ballot(word));
+            add_new(&mut found.values, workload_value(word).map(str::to_owned));
+            add_new(&mut found.events, event);
+            add_new(&mut found.files, is_file.then(|| word.to_owned()));
+            found.is_about_disk |= ["durable", "disk"].contains(&word);
+            found.is_about_durability |= word == "durable";
+        }
+        found
+    }
+
+    /// Returns the filter for the first slot, or else the key, or else the first replica.
+    pub(super) fn filter(&self) -> Narrow {
+        match (self.slots.first(), &self.key, self.replicas.first()) {
+            (Some(slot), ..) => Narrow::to_slot(*slot),
+            (_, Some(key), _) => Narrow::to_key(key),
+            (.., Some(replica)) => Narrow::to_node(replica),
+            _ => Narrow::default(),
+        }
+    }
+}
+
+fn add_new<T: PartialEq>(list: &mut Vec<T>, item: Option<T>) {
+    if let Some(item) = item.filter(|item| !list.contains(item)) {
+        list.push(item);
+    }
+}
+
+/// Parses a ballot such as `2.r1`.
+fn ballot(word: &str) -> Option<BallotPair> {
+    let (round, owner) = word.split_once(".r")?;
+    let owner = owner.parse::<u8>().ok()?.checked_sub(1)?;
+    Some((round.parse().ok()?, owner))
+}
+
+/// Returns the workload value at the start of `word`, without any padding: `p2.117`.
+fn workload_value(word: &str) -> Option<&str> {
+    let (process, rest) = word.strip_prefix('p')?.split_once('.')?;
+    process.parse::<u32>().ok()?;
+    let digits = rest.bytes().take_while(u8::is_ascii_digit).count();
+    (digits > 0).then(|| &word[..word.len() - rest.len() + digits])
+}
+
+/// What a failure involves: the mentions in its message, completed from the event log.
+pub(super) struct Suspects {
+    pub(super) mentions: Mentions,
+    /// The replica that misbehaved or is stuck.
+    pub(super) replica: Option<String>,
+    /// The slots to follow, the most relevant first.
+    pub(super) slots: Vec<u64>,
+    /// The operations to follow. If the failure is a wrong result, that operation is first.
+    pub(super) operations: Vec<Operation>,
+    /// Whether the failure is a wrong result that a client received.
+    pub(super) is_about_result: bool,
+    /// Whether the last event of the log revealed the failure. Otherwise that event is arbitrary.
+    pub(super) has_trigger: bool,
+}
+
+impl Suspects {
+    /// Returns the suspects of a failure that the last event of `log` revealed.
+    pub(super) fn of_violation(log: &[Line], mentions: Mentions) -> Self {
+        let last = log.last();
+        let actor = last
+            .and_then(LineExt::actor)
+            .filter(|name| is_replica(name));
+        let is_about_result = mentions.key.is_some() || actor.is_none();
+        let end = log.len().checked_sub(1).filter(|_| is_about_result);
+        let failed_operation = end.and_then(|end| Operation::ending_at(log, end));
+        let server = failed_operation.and_then(|operation| operation.server(log));
+        let named = mentions.replicas.first().map(String::as_str);
+        let replica = server.or(named).or(actor);
+
+        let mut slots = mentions.slots.clone();
+        let mut values = mentions.values.clone();
+        if slots.is_empty() && mentions.key.is_none() && mentions.ballots.is_empty() {
+            // The message gives nothing to follow, so follow what the replica was handling.
+            slots.extend(last.and_then(|line| line.about.slots).map(|range| range.0));
+            values.extend(slots.first().and_then(|slot| value_in(log, *slot)));
+        }
+        for value in &values {
+            let accepts = log
+                .iter()
+                .rev()
+                .filter(|line| line.kind() == LineKind::Accept);
+            for line in accepts.filter(|line| line.has_value(value)) {
+                add_new(&mut slots, line.about.slots.map(|range| range.0));
+            }
+        }
+        slots.truncate(SLOTS_MAX);
+
+        let mut operations = Vec::from_iter(failed_operation);
+        for event in &mentions.events {
+            let end = log.iter().rposition(|line| line.number == *event);
+            add_new(
+                &mut operations,
+                end.and_then(|end| Operation::ending_at(log, end)),
+            );
+        }
+        for value in &values {
+            add_new(&mut operations, Operation::writing(log, value));
+        }
+        operations.truncate(OPERATIONS_MAX);
+
+        Self {
+            replica: replica.map(str::to_owned),
+            mentions,
+            slots,
+            operations,
+            is_about_result: failed_operation.is_some(),
+            has_trigger: true,
+        }
+    }
+
+    /// Returns the suspects of a liveness failure: the running replica that has applied least, and
+    /// the first slot that it has not applied.
+    pub(super) fn of_stall(log: &[Line], mentions: Mentions) -> Self {
+        let states = log.iter().filter_map(|line| line.state.as_ref());
+        let states: BTreeMap<_, _> = states.map(|state| (&state.node, &state.aspects)).collect();
+        let laggard = states
+            .iter()
+            .filter(|(node, _)| mentions.replicas.is_empty() || mentions.replicas.contains(node))
+            .filter(|(_, [status, ..])| status != "down")
+            .map(|(node, [_, _, role, .., applied])| {
+                // Among equals, the leader is the replica that should act.
+                (applied.parse::<u64>().ok(), role == "follower", *node)
+            })
+            .min();
+        let replica = laggard.map(|(.., node)| node).or(mentions.replicas.first());
+        let mut slots = mentions.slots.clone();
+        let applied = laggard.and_then(|(applied, ..)| applied);
+        // The replicas of an audit report no progress, so follow the last slot before its fork.
+        let last_applied = || {
+            let line = log.iter().rfind(|line| line.is_step(&["applies"]))?;
+            Some(line.about.slots?.0)
+        };
+        let stuck = applied.map(|slot| slot.saturating_add(1));
+        add_new(&mut slots, stuck.or_else(last_applied));
+        slots.truncate(SLOTS_MAX);
+        Self {
+            replica: replica.cloned(),
+            mentions,
+            slots,
+            operations: Vec::new(),
+            is_about_result: false,
+            has_trigger: false,
+        }
+    }
+
+    /// Returns the suspects of a check of the final state, which are only those that it names.
+    pub(super) fn of_final_state(mentions: Mentions) -> Self {
+        Self {
+            replica: mentions.replicas.first().cloned(),
+            slots: mentions.slots.iter().copied().take(SLOTS_MAX).collect(),
+            mentions,
+            operations: Vec::new(),
+            is_about_result: false,
+            has_trigger: false,
+        }
+    }
+
+    /// Returns the most relevant slot.
+    pub(super) fn slot(&self) -> Option<u64> {
+        self.slots.first().copied()
+    }
+
+    /// Returns the filter that shows the most about the failure.
+    pub(super) fn filter(&self) -> Narrow {
+        match (&self.mentions.key, self.slot(), &self.replica) {
+            (Some(key), ..) => Narrow::to_key(key),
+            (_, Some(slot), _) => Narrow::to_slot(slot),
+            (.., Some(replica)) => Narrow::to_node(replica),
+            _ => Narrow::default(),
+        }
+    }
+
+    /// Lists the suspects for a heading, as in ` (r1, slot 4, ballot 2.r1)`.
+    pub(super) fn caption(&self) -> String {
+        let ballots = self.mentions.ballots.iter();
+        let names: Vec<String> = (self.replica.iter().cloned())
+            .chain(self.mentions.key.iter().map(|key| format!("key {key}")))
+            .chain(self.slots.iter().map(|slot| format!("slot {slot}")))
+            .chain(ballots.map(|ballot| format!("ballot {}", Shown(*ballot))))
+            .collect();
+        if names.is_empty() {
+            return String::new();
+        }
+        format!(" ({})", names.join(", "))
+    }
+}
+
+/// Returns the last workload value that was accepted in `slot`. The last value of an operation is
+/// the one that it writes.
+fn value_in(log: &[Line], slot: u64) -> Option<String> {
+    let is_accept = |line: &&Line| line.covers(slot) && line.kind() == LineKind::Accept;
+    let words = log.iter().rev().find(is_accept)?.text.split(' ');
+    words.rev().find_map(workload_value).map(str::to_owned)
+}
