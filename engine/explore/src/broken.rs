@@ -1,17 +1,18 @@
-//! What broke: a check says so, or a contract panics.
+//! Turns a panic in the engine into a reported violation.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Does something; a panic is an error too, and says whether a contract is meant.
+/// Runs `act` and converts a panic into an error.
 ///
 /// # Errors
-/// What broke.
+/// The error of `act`, or the panic message. A failed engine assertion keeps its `contract NAME: `
+/// prefix, and any other panic gets the prefix `panic: `.
 pub(crate) fn judged<T>(act: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
-    catch_unwind(AssertUnwindSafe(act)).unwrap_or_else(|panic| Err(said(panic)))
+    catch_unwind(AssertUnwindSafe(act)).unwrap_or_else(|panic| Err(panic_message(panic)))
 }
 
-fn said(panic: Box<dyn Any + Send>) -> String {
+fn panic_message(panic: Box<dyn Any + Send>) -> String {
     let text = match panic.downcast::<String>() {
         Ok(text) => *text,
         Err(panic) => panic

@@ -1,8 +1,8 @@
-//! A few replicas, the messages under way between them, and what can happen next.
+//! The state of the randomised search: a few replicas and the messages in flight between them.
 //!
-//! Nothing crashes and no disk fails; what is to be durable becomes so when the search says. Messages
-//! come in any order, late, twice or never. Time moves on only when somebody's patience ends, and is
-//! the same for all; who is not asked is slow.
+//! There are no crashes or disk failures. A write becomes durable when the search decides.
+//! Messages can be reordered, delayed, duplicated or lost. All replicas share one clock, which
+//! advances only when a timer fires. A replica that the search does not schedule is simply slow.
 
 use std::sync::Arc;
 
@@ -22,120 +22,122 @@ use synod_engine::time::{Mono, Now, Wall};
 use crate::ledger::{Cast, Ledger, digest};
 use crate::sort::{CATCH_UP_REPLY, is_idle, sort, supersedes};
 
-/// What a cluster is made of.
+/// The configuration of a [`Cluster`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Setup {
-    /// How many replicas, at most 32.
+    /// The number of replicas, at most 32.
     pub nodes: u8,
-    /// Slots under way at once.
+    /// The maximum number of slots that a leader keeps in flight.
     pub window: u64,
-    /// The bytes of votes or values in a message.
+    /// The limit on the accepts or values in one message, in bytes.
     pub message_bytes: u32,
-    /// Contracts are evaluated, and end the search.
+    /// Whether the engine's assertions are evaluated. A failed assertion ends the search.
     pub contracts: bool,
-    /// The planted bug.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
 }
 
-/// A message under way.
+/// A message in flight.
 #[derive(Clone, Debug)]
 pub struct Flight {
-    /// Who sent it.
+    /// The sender.
     pub from: NodeId,
-    /// To whom.
+    /// The recipient.
     pub to: NodeId,
-    /// What it says.
+    /// The message.
     pub message: Arc<Message>,
 }
 
-/// Something that happens.
+/// One step of a schedule. A message is identified by its index in [`Cluster::flights`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Action {
-    /// The message at this place comes, and is under way no more.
+    /// Delivers a message and removes it from the network.
     Deliver(usize),
-    /// It comes, and stays under way.
+    /// Delivers a message and leaves a duplicate in flight.
     DeliverCopy(usize),
-    /// It never comes.
+    /// Drops a message.
     Drop(usize),
-    /// A replica's patience ends.
+    /// Advances the clock to a replica's deadline and fires its timer.
     Deadline(NodeId),
-    /// A client asks a replica for something new.
+    /// Submits a new command to a replica.
     Ask(NodeId),
-    /// A client reads at a replica.
+    /// Submits a read to a replica.
     Read(NodeId),
-    /// A replica's promise is durable.
+    /// Makes a replica's pending promise durable.
     Promised(NodeId),
-    /// All that a replica appended to its log is durable.
+    /// Makes all of a replica's appended log records durable.
     Logged(NodeId),
-    /// The next record that it appended is.
+    /// Makes a replica's oldest unsynced log record durable.
     LoggedOne(NodeId),
 }
 
-/// What an observer knows of a replica.
+/// A replica's state, as observed through its instrumentation events and messages.
 #[derive(Clone, Debug, Default)]
 pub struct Seen {
-    /// The highest promise.
+    /// The highest ballot promised.
     pub promised: Ballot,
-    /// It asks whether it could lead.
+    /// Whether the replica is running a pre-vote.
     pub canvasses: bool,
-    /// The ballot it campaigns at.
+    /// The replica's ballot, if it is a candidate.
     pub campaigns: Option<Ballot>,
-    /// The ballot it leads at.
+    /// The replica's ballot, if it is a leader.
     pub leads: Option<Ballot>,
-    /// All slots below are applied.
+    /// The first slot that is not applied.
     pub applied: u64,
-    /// Since its stand changed it was told by a peer what is chosen, or learned it by a promise: a
-    /// bit each.
+    /// How the replica has learned chosen values since its role last changed. Bit 0 is set for a
+    /// promise, and bit 1 for a catch-up reply.
     pub learned: u8,
-    /// Since it campaigns it learned what was chosen above its ballot.
+    /// Whether, since its campaign began, the replica has learned a value that was accepted only at
+    /// ballots above its own.
     pub overtaken: bool,
-    /// Whose promises it heard to their last page in this campaign, a bit each.
+    /// The bit set of peers whose last promise page has arrived in this campaign.
     pub promisers: u32,
 }
 
-/// What a replica wants to be durable, and is not yet.
+/// A replica's writes that are not yet durable.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Unsynced {
     /// The promise that is being written.
     pub promise: Option<Ballot>,
-    /// The one that comes next.
+    /// The promise to write after that one.
     next: Option<Ballot>,
-    /// The last record that is durable.
+    /// The sequence number of the last durable record.
     logged: u64,
-    /// The last record that was appended.
+    /// The sequence number of the last appended record.
     appended: u64,
 }
 
 impl Unsynced {
-    /// Whether records are not durable yet.
+    /// Returns whether any appended record is not yet durable.
     #[must_use]
     pub const fn has_records(&self) -> bool {
         self.logged < self.appended
     }
 }
 
-/// The cluster.
+/// The replicas, their unsynced writes, and the network. Clones share unchanged replicas.
 #[derive(Clone, Debug)]
 pub struct Cluster {
-    /// What it is made of.
+    /// The configuration.
     pub setup: Arc<Setup>,
     replicas: Vec<Arc<Replica<KeyValue, Full>>>,
-    /// By node: what is not durable yet.
+    /// The unsynced writes, indexed by node.
     pub unsynced: Vec<Unsynced>,
-    /// Messages under way, oldest first.
+    /// The messages in flight, oldest first.
     pub flights: Vec<Flight>,
-    /// By node.
+    /// The observed replica states, indexed by node.
     pub seen: Vec<Seen>,
     ledger: Ledger,
     now: Mono,
     asked: u64,
 }
 
-/// More messages are never under way: then the oldest that changes little is lost.
+/// The maximum number of messages in flight. At the limit, the oldest message for which [`is_idle`]
+/// holds is dropped, or else the oldest message.
 const FLIGHTS_MAX: usize = 200;
 
 impl Cluster {
-    /// Replicas that have just started for the first time.
+    /// Creates a cluster of replicas with empty disks.
     #[must_use]
     pub fn new(setup: Arc<Setup>) -> Self {
         let nodes = usize::from(setup.nodes);
@@ -182,19 +184,20 @@ impl Cluster {
         }
     }
 
-    /// All nodes.
+    /// Returns the ids of all nodes.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         (0..self.setup.nodes).map(NodeId)
     }
 
-    /// How much was asked, and the highest round: what a long way consists of.
+    /// Returns the number of client requests so far and the highest promised round. The search does
+    /// not archive states in which either is large.
     #[must_use]
     pub fn size(&self) -> (u64, u64) {
         let rounds = self.seen.iter().map(|seen| seen.promised.round);
         (self.asked, rounds.max().unwrap_or(0))
     }
 
-    /// Whose patience ends first, of those in a set of bits.
+    /// Returns the node with the earliest deadline among those in the bit set `of`.
     #[must_use]
     pub fn next_deadline(&self, of: u32) -> Option<NodeId> {
         self.nodes()
@@ -202,16 +205,16 @@ impl Cluster {
             .min_by_key(|node| self.replicas[usize::from(node.0)].deadline())
     }
 
-    /// Does it, and says to whom, if to anybody.
+    /// Performs `action`. Returns the replica that took a step, or `None` for a dropped message.
     ///
     /// # Panics
-    /// When a contract is broken.
+    /// If an engine assertion fails.
     ///
     /// # Errors
-    /// What the ledger says is broken.
+    /// The violation that the [`Ledger`] reports.
     pub fn step(&mut self, action: Action) -> Result<Option<NodeId>, String> {
         let mut fx = Effects::default();
-        let mut told = 0;
+        let mut learned_bit = 0;
         let now = |mono| Now {
             mono,
             wall: Wall(0),
@@ -227,7 +230,7 @@ impl Cluster {
                 } else {
                     self.flights[at].clone()
                 };
-                told = self.hear(&flight);
+                learned_bit = self.hear(&flight);
                 let message = Arc::unwrap_or_clone(flight.message);
                 let now = now(self.now);
                 self.replica(flight.to)
@@ -279,7 +282,7 @@ impl Cluster {
                 node
             }
         };
-        self.settle(node, told, fx)?;
+        self.settle(node, learned_bit, fx)?;
         Ok(Some(node))
     }
 
@@ -287,7 +290,8 @@ impl Cluster {
         Arc::make_mut(&mut self.replicas[usize::from(node.0)])
     }
 
-    /// Notes what a message brings. Says as which bit of what was learned a choice counts.
+    /// Records the delivery of a message. Returns the bit of [`Seen::learned`] to set if the
+    /// message makes its recipient commit a slot.
     fn hear(&mut self, flight: &Flight) -> u8 {
         let to = &mut self.seen[usize::from(flight.to.0)];
         match &*flight.message {
@@ -302,10 +306,10 @@ impl Cluster {
         }
     }
 
-    /// Does what a step asks for.
-    fn settle(&mut self, node: NodeId, told: u8, fx: Effects) -> Result<(), String> {
+    /// Checks a replica after its step, and carries out the step's effects.
+    fn settle(&mut self, node: NodeId, learned_bit: u8, fx: Effects) -> Result<(), String> {
         self.replicas[usize::from(node.0)].holds_together();
-        self.observe(node, told)?;
+        self.observe(node, learned_bit)?;
         for (to, message) in fx.sends {
             self.ledger.says(node, &message)?;
             if let Message::Accept {
@@ -355,8 +359,8 @@ impl Cluster {
         });
     }
 
-    /// Takes in what a replica did, which was just told of a choice in this way.
-    fn observe(&mut self, node: NodeId, told: u8) -> Result<(), String> {
+    /// Processes a replica's instrumentation events. `learned_bit` comes from [`Self::hear`].
+    fn observe(&mut self, node: NodeId, learned_bit: u8) -> Result<(), String> {
         let at = usize::from(node.0);
         let facts: Vec<Fact> = self.replica(node).probe_mut().drain().collect();
         let stand = self.replicas[at].stand();
@@ -378,7 +382,7 @@ impl Cluster {
                 }),
                 Fact::Chosen { slot, value } => {
                     let value = digest(&value.0);
-                    seen.learned |= told;
+                    seen.learned |= learned_bit;
                     if let Some(ballot) = before
                         && self.ledger.is_above(ballot, slot.0, value)
                     {
@@ -406,11 +410,11 @@ impl Cluster {
         Ok(())
     }
 
-    /// Whether a message can still do something to who gets it, in an engine that is right.
+    /// Returns whether a message could still affect its recipient, assuming a correct engine.
     #[must_use]
     pub fn is_useful(&self, flight: &Flight) -> bool {
         let to = &self.seen[usize::from(flight.to.0)];
-        let strives = |ballot: Ballot| Some(ballot) == to.leads || Some(ballot) == to.campaigns;
+        let is_active = |ballot: Ballot| Some(ballot) == to.leads || Some(ballot) == to.campaigns;
         match &*flight.message {
             Message::Canvass { ballot } => *ballot > to.promised,
             Message::CanvassReply { ballot, .. } => *ballot > to.promised && to.leads.is_none(),
@@ -418,7 +422,7 @@ impl Cluster {
                 let from = &self.seen[usize::from(flight.from.0)];
                 *ballot >= to.promised && from.campaigns == Some(*ballot)
             }
-            Message::Promise { ballot, .. } => strives(*ballot),
+            Message::Promise { ballot, .. } => is_active(*ballot),
             Message::Accept { ballot, slot, .. } => {
                 *ballot > to.promised || (*ballot == to.promised && slot.0 >= to.applied)
             }
@@ -442,7 +446,8 @@ impl Cluster {
         }
     }
 
-    /// Whose last page of a promise this candidate has heard, or could hear now: a bit each.
+    /// Returns the bit set of peers whose last promise page has reached this candidate or is in
+    /// flight to it.
     #[must_use]
     pub fn within_reach(&self, node: NodeId) -> u32 {
         let seen = &self.seen[usize::from(node.0)];

@@ -1,8 +1,8 @@
-//! How one state differs from another, locally: by one replica, and by a pair.
+//! Coverage features: coarse abstractions of one replica, or of a pair of replicas.
 //!
-//! A feature says what a replica strives for, how its ballot stands to the others', whether it lags,
-//! what waits for it, and what it learned meanwhile; all coarsely, so that there are some thousands
-//! and each is met often. What belongs to a feature but the messages is its class.
+//! A feature combines a replica's role, the rank of its ballot, whether it lags, how it has learned
+//! chosen values, and the kinds of message in flight to it. Features are coarse, so that only a few
+//! thousand occur and each recurs often. A feature's *class* omits the incoming messages.
 
 use std::cmp::Ordering;
 
@@ -11,19 +11,19 @@ use synod_engine::ids::NodeId;
 use crate::cluster::{Cluster, Seen};
 use crate::sort::{CATCH_UP, matter, sort};
 
-/// A feature of a state.
+/// A coverage feature of a state.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Feature {
-    /// What it is but for the messages under way.
+    /// The feature without the incoming messages.
     pub class: u32,
-    /// All that it is, below [`FEATURES`].
+    /// A hash of the whole feature, less than [`FEATURES`].
     pub index: u32,
 }
 
-/// How many features there is room for; those that collide are one.
+/// The size of the feature table. Features with the same hash count as one.
 pub const FEATURES: usize = 1 << 16;
 
-/// What a replica strives for.
+/// Encodes a replica's role: follower (0), candidate (1), leader (2) or pre-candidate (3).
 fn phase(seen: &Seen) -> u32 {
     match (seen.leads, seen.campaigns) {
         (Some(_), _) => 2,
@@ -41,7 +41,7 @@ const fn order(order: Ordering) -> u32 {
     }
 }
 
-/// A word of fields, each of so many bits, lowest first.
+/// Packs `(value, width in bits)` fields into one word, starting at the least significant bit.
 fn word(fields: &[(u32, u32)]) -> u32 {
     let mut word = 0;
     let mut at = 0;
@@ -63,7 +63,7 @@ fn feature(class: u32, waiting: u32) -> Feature {
     }
 }
 
-/// The features of a state that have to do with this replica.
+/// Appends the features of `node` to `into`: one for the replica itself, and one for each peer.
 pub fn features(cluster: &Cluster, node: NodeId, into: &mut Vec<Feature>) {
     let me = &cluster.seen[usize::from(node.0)];
     let farthest = cluster.seen.iter().map(|seen| seen.applied).max();

@@ -1,26 +1,27 @@
-//! What observers know to be true, and what breaks it.
+//! A reference model of Paxos that checks commits, proposals and the contents of messages.
 //!
-//! It rests on the votes that replicas say they cast.
+//! The model derives the chosen values from the accepts (phase 2b) that its caller records.
 
 use synod_engine::ids::{Ballot, NodeId, Slot};
 use synod_engine::message::Message;
 
-/// A vote that was cast.
+/// An acceptor's acceptance of a value (phase 2b).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Cast {
     /// The slot.
     pub slot: u64,
-    /// Who voted.
+    /// The acceptor.
     pub voter: NodeId,
-    /// At which ballot.
+    /// The ballot of the proposal.
     pub ballot: Ballot,
     /// A digest of the value.
     pub value: u64,
-    /// It is lost with a damaged log: it counts for what is chosen, and its voter need not know of it.
+    /// Whether the accept was lost in a corrupt log. It still counts towards choosing the value,
+    /// but the acceptor need not report it in a promise.
     pub lost: bool,
 }
 
-/// Votes, proposals and choices so far.
+/// The accepts, proposals and committed values so far.
 #[derive(Clone, Debug)]
 pub struct Ledger {
     nodes: u8,
@@ -29,14 +30,14 @@ pub struct Ledger {
     taken: Vec<Option<u64>>,
 }
 
-/// A digest of a value.
+/// Returns the 64-bit hash that identifies a value.
 #[must_use]
 pub fn digest(bytes: &[u8]) -> u64 {
     xxhash_rust::xxh3::xxh3_64(bytes)
 }
 
 impl Ledger {
-    /// Nothing happened yet, among so many nodes.
+    /// Creates an empty model of a cluster with `nodes` replicas.
     #[must_use]
     pub const fn new(nodes: u8) -> Self {
         Self {
@@ -51,31 +52,31 @@ impl Ledger {
         count > usize::from(self.nodes) / 2
     }
 
-    /// A vote is cast.
+    /// Records an accept.
     pub fn vote(&mut self, cast: Cast) {
         self.casts.push(cast);
     }
 
-    /// What is taken for chosen in a slot.
+    /// Returns the digest of the value committed in `slot`, if any replica has committed one.
     #[must_use]
     pub fn taken(&self, slot: u64) -> Option<u64> {
         *self.taken.get(usize::try_from(slot).ok()?)?
     }
 
-    /// How many slots reach up to the last one that anybody takes for chosen.
+    /// Returns one more than the highest slot that any replica has committed.
     #[must_use]
     pub const fn slots(&self) -> usize {
         self.taken.len()
     }
 
-    /// Somebody takes a value for chosen.
+    /// Records that `node` committed `value` in `slot`.
     ///
     /// # Errors
-    /// When no quorum voted for it at one ballot, or another one was taken before.
+    /// If no quorum accepted the value at one ballot, or a different value was committed earlier.
     pub fn take(&mut self, node: NodeId, slot: u64, value: u64) -> Result<(), String> {
         if !self.is_chosen(slot, Some(value)) {
             return Err(format!(
-                "agreement: {node} takes for chosen in slot {slot} what no quorum voted for"
+                "agreement: {node} committed a value in slot {slot} that no quorum accepted"
             ));
         }
         let at = usize::try_from(slot).unwrap_or(usize::MAX);
@@ -84,13 +85,13 @@ impl Ledger {
         }
         match self.taken[at].replace(value) {
             Some(other) if other != value => Err(format!(
-                "agreement: {node} takes another value for chosen in slot {slot}"
+                "agreement: {node} committed a conflicting value in slot {slot}"
             )),
             _ => Ok(()),
         }
     }
 
-    /// Whether what was chosen in this slot was chosen above this ballot only.
+    /// Returns whether every accept of `value` in `slot` has a ballot higher than `ballot`.
     #[must_use]
     pub fn is_above(&self, ballot: Ballot, slot: u64, value: u64) -> bool {
         let same = |cast: &&Cast| cast.slot == slot && cast.value == value;
@@ -100,7 +101,7 @@ impl Ledger {
             .all(|cast| cast.ballot > ballot)
     }
 
-    /// Whether enough voted for this value, or for any, in this slot at one ballot.
+    /// Returns whether a quorum accepted `value` in `slot` at one ballot. `None` matches any value.
     #[must_use]
     pub fn is_chosen(&self, slot: u64, value: Option<u64>) -> bool {
         let casts = || {
@@ -116,10 +117,10 @@ impl Ledger {
         })
     }
 
-    /// A leader proposes a value. Each node has promised what is said here.
+    /// Records a proposal. `promised` returns each node's current promise.
     ///
     /// # Errors
-    /// When another value can still be chosen at a lower ballot, or it proposed another one.
+    /// If a different value can still be chosen at a lower ballot, or was proposed at this ballot.
     pub fn propose(
         &mut self,
         ballot: Ballot,
@@ -136,7 +137,7 @@ impl Ledger {
                 Ok(())
             } else {
                 Err(format!(
-                    "safety: {ballot} proposes two values in slot {slot}"
+                    "safety: ballot {ballot} proposes two values in slot {slot}"
                 ))
             };
         }
@@ -151,8 +152,8 @@ impl Ledger {
             };
             if self.is_quorum((0..self.nodes).map(NodeId).filter(can).count()) {
                 return Err(format!(
-                    "safety: {ballot} proposes in slot {slot} while another value of {} can be \
-                     chosen",
+                    "safety: ballot {ballot} proposes in slot {slot} while a different value can \
+                     still be chosen at ballot {}",
                     other.ballot
                 ));
             }
@@ -160,10 +161,11 @@ impl Ledger {
         Ok(())
     }
 
-    /// Whether what a message says is so.
+    /// Checks that the contents of a message are true.
     ///
     /// # Errors
-    /// What is not.
+    /// If the message omits one of the sender's accepts, acknowledges an accept that did not
+    /// happen, or reports a slot or value as chosen that is not.
     pub fn says(&self, sender: NodeId, message: &Message) -> Result<(), String> {
         match message {
             Message::Promise {
@@ -177,7 +179,7 @@ impl Ledger {
                     self.teaches(sender, vote.slot.0, &vote.value.0)?;
                 }
                 let page = from.0..next.map_or(u64::MAX, |next| next.0);
-                let told = |cast: &&Cast| {
+                let is_reported = |cast: &&Cast| {
                     votes.iter().any(|vote| {
                         vote.slot.0 == cast.slot
                             && (vote.chosen
@@ -186,15 +188,21 @@ impl Ledger {
                                     && digest(&vote.value.0) == cast.value))
                     })
                 };
-                let due = |cast: &&Cast| {
+                let must_report = |cast: &&Cast| {
                     cast.voter == sender
                         && !cast.lost
                         && cast.ballot < *ballot
                         && page.contains(&cast.slot)
                 };
-                match self.casts.iter().filter(due).find(|cast| !told(cast)) {
+                match self
+                    .casts
+                    .iter()
+                    .filter(must_report)
+                    .find(|cast| !is_reported(cast))
+                {
                     Some(cast) => Err(format!(
-                        "claim: {sender} promises {ballot} and keeps quiet of slot {} at {}",
+                        "claim: {sender} promises ballot {ballot} but omits its accept of slot {} \
+                         at ballot {}",
                         cast.slot, cast.ballot
                     )),
                     None => self.all_chosen(sender, *chosen_below),
@@ -208,7 +216,8 @@ impl Ledger {
                 };
                 match slots.iter().find(|slot| !voted(slot)) {
                     Some(slot) => Err(format!(
-                        "claim: {sender} did not vote at {ballot} in slot {slot}"
+                        "claim: {sender} acknowledges slot {slot} at ballot {ballot} without \
+                         having accepted it"
                     )),
                     None => Ok(()),
                 }
@@ -237,14 +246,14 @@ impl Ledger {
             return Ok(());
         }
         Err(format!(
-            "claim: {sender} says that a value is chosen in slot {slot}, and it is not"
+            "claim: {sender} reports a value in slot {slot} as chosen, but it is not"
         ))
     }
 
     fn all_chosen(&self, sender: NodeId, below: Slot) -> Result<(), String> {
         match (0..below.0).find(|slot| !self.is_chosen(*slot, None)) {
             Some(slot) => Err(format!(
-                "claim: {sender} says that slot {slot} is chosen, and it is not"
+                "claim: {sender} reports slot {slot} as chosen, but it is not"
             )),
             None => Ok(()),
         }
@@ -262,7 +271,7 @@ mod tests {
         }
     }
 
-    /// Three of five voted for 7 in slot 0 at ballot 1.
+    /// Returns a model in which three of five replicas accepted 7 in slot 0 at ballot 1.
     fn chosen() -> Ledger {
         let mut ledger = Ledger::new(5);
         for voter in 0..3 {
@@ -278,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn what_no_quorum_voted_for_is_not_chosen() {
+    fn commit_without_a_quorum_is_rejected() {
         let mut ledger = chosen();
         assert_eq!(ledger.take(NodeId(4), 0, 7), Ok(()));
         assert!(ledger.take(NodeId(4), 0, 8).is_err());
@@ -287,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proposal_is_safe_when_no_other_value_can_be_chosen_below() {
+    fn proposal_is_safe_only_if_no_other_value_can_be_chosen_at_a_lower_ballot() {
         let mut ledger = chosen();
         let promised = |_: NodeId| ballot(2, 0);
         assert_eq!(ledger.propose(ballot(2, 0), 0, 7, promised), Ok(()));
@@ -297,12 +306,12 @@ mod tests {
         assert_eq!(few.propose(ballot(2, 0), 0, 8, promised), Ok(()));
         assert!(
             few.propose(ballot(2, 1), 0, 8, |_| ballot(1, 0)).is_err(),
-            "the others may vote for 7 yet"
+            "the other three replicas can still accept 7"
         );
     }
 
     #[test]
-    fn a_promise_that_keeps_a_vote_back_is_a_lie() {
+    fn omitted_accept_and_false_commit_index_are_rejected() {
         let ledger = chosen();
         let promise = |votes, next| Message::Promise {
             ballot: ballot(2, 4),

@@ -1,22 +1,19 @@
-//! Searches the schedules of a few typed replicas: which message comes next, which never, whose
-//! patience ends, what is durable when.
+//! State-space search over a few in-memory [`Replica`](synod_engine::replica::Replica)s. The search
+//! decides which message is delivered or lost, which timer fires, and when each write is durable.
 //!
-//! The simulator's runs are whole: bytes, disks, clocks, clients, and weather that is drawn. What is
-//! rare there (an election within an election, with the right messages late) takes more seeds than
-//! anybody has. Here are only the roles, so that a step costs microseconds and a fork is cheap, and
-//! the search goes on from where it has been least.
+//! The simulator models encoding, disks, clocks and clients, and draws its faults at random. Rare
+//! schedules, such as overlapping elections with particular messages delayed, then need an
+//! impractical number of seeds. This crate runs only the protocol roles, on unencoded messages. A
+//! step takes microseconds and a state is cheap to copy, so a search can resume from rare states.
 //!
-//! - [`cluster`]: replicas, the messages under way between them, and the actions that there are.
-//! - [`ledger`]: what observers know to be true, and what breaks it: agreement, safety of proposals,
-//!   truth of what is said.
-//! - [`features`]: how a state differs from others, by one replica and by a pair.
-//! - [`mood`]: what an excursion likes to happen.
-//! - [`search`]: an archive of states, and excursions from the rarest.
-//! - [`shrink`]: the few actions that matter.
-//! - [`worlds`]: every state of a small world, where a search by chance says nothing of what it did
-//!   not meet.
+//! There are two searches:
 //!
-//! A search is a function of its seed and of the number of its steps; a way that it found replays.
+//! - [`search`] is randomised and coverage-guided. It steps a [`cluster`], measures novelty with
+//!   [`features`], and weights its actions with [`mood`]. [`shrink`] minimises a failing schedule.
+//! - [`worlds`] is a bounded model checker that visits every reachable state.
+//!
+//! Both check agreement, proposals and message contents against the reference model in [`ledger`].
+//! Both are deterministic, and every schedule that they report can be replayed.
 
 mod broken;
 pub mod cluster;

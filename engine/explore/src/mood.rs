@@ -1,5 +1,5 @@
-//! What an excursion likes to happen: who hears whom, which sorts of message come, how lazy the
-//! disks are.
+//! Swarm testing: each episode of the search draws its own action weights. They decide which links
+//! work, which kinds of message are preferred, and how slow the disks are.
 
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::Rng;
@@ -8,23 +8,23 @@ use synod_engine::ids::NodeId;
 use crate::cluster::{Action, Cluster};
 use crate::sort::{SORTS, sort};
 
-/// Draws below a bound.
+/// The random number generator of a search.
 #[derive(Clone, Debug)]
 pub struct Dice(pub ChaCha8Rng);
 
 impl Dice {
-    /// A number below a bound that is not 0.
+    /// Returns a number in `0..bound`. `bound` must not be 0.
     pub fn below(&mut self, bound: usize) -> usize {
         let drawn = ((self.0.next_u64() >> 32) * bound as u64) >> 32;
         usize::try_from(drawn).unwrap_or(0)
     }
 
-    /// One of these.
+    /// Returns a random element of a non-empty slice.
     pub fn pick<T: Copy>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())]
     }
 
-    /// A set of nodes, each in it with so many chances of eight.
+    /// Returns a bit set that contains each node with probability `chances / 8`.
     fn some(&mut self, nodes: usize, chances: usize) -> u32 {
         (0..nodes).fold(0, |set, node| {
             set | u32::from(self.below(8) < chances) << node
@@ -32,72 +32,72 @@ impl Dice {
     }
 }
 
-/// What an excursion likes.
+/// The action weights of one episode.
 #[derive(Clone, Debug)]
 pub struct Mood {
-    /// By sort of message: how often it is heard.
+    /// The delivery weight of each kind of message.
     likes: Vec<u64>,
-    /// By sender and addressee: how often one hears the other.
+    /// The delivery weight of each link, indexed by `sender * nodes + recipient`.
     links: Vec<u64>,
-    /// Whose patience can end, and who is asked.
+    /// The bit set of nodes whose timers can fire and that can receive client requests.
     awake: u32,
-    /// The newest message first, mostly.
+    /// Whether 7 in 8 deliveries pick the newest deliverable message.
     newest: bool,
-    /// How much more often something useful is heard.
+    /// The factor on the weight of a message that can still affect its recipient.
     ratio: u64,
-    /// Of 60 and some.
+    /// The weight of a client request. This and the next two are relative to 60 for a delivery.
     asks: usize,
     deadlines: usize,
     drops: usize,
-    /// Of 60 messages that are heard.
+    /// The number of deliveries in 60 that leave a duplicate in flight.
     copies: usize,
-    /// Of 16 times that something is durable, it is not yet.
+    /// The number of steps in 16 in which a pending write stays unsynced.
     lazy: usize,
 }
 
 impl Mood {
-    /// A mood for so many nodes.
-    pub fn draw(nodes: u8, dice: &mut Dice) -> Self {
+    /// Draws random weights for a cluster of `nodes` replicas.
+    pub fn draw(nodes: u8, rng: &mut Dice) -> Self {
         let nodes = usize::from(nodes);
         let all = (1 << nodes) - 1;
-        let (links, awake, apart) = match dice.below(8) {
-            // One talks to some.
+        let (links, awake, apart) = match rng.below(8) {
+            // A star: one node is connected to a subset of the others.
             0..3 => {
-                let hub = dice.below(nodes);
-                let island = dice.some(nodes, 5) | 1 << hub;
+                let hub = rng.below(nodes);
+                let island = rng.some(nodes, 5) | 1 << hub;
                 (within(nodes, island, Some(hub)), 1 << hub, true)
             }
-            // Some talk to each other.
+            // A partition: only the nodes of a subset are connected to each other.
             3..6 => {
-                let island = dice.some(nodes, 5).max(1);
+                let island = rng.some(nodes, 5).max(1);
                 (within(nodes, island, None), island, true)
             }
             6 => {
                 let mut links = Vec::new();
-                links.resize_with(nodes * nodes, || dice.pick(&[0, 1, 1, 2]));
+                links.resize_with(nodes * nodes, || rng.pick(&[0, 1, 1, 2]));
                 (links, all, false)
             }
             _ => (vec![1; nodes * nodes], all, false),
         };
-        let plain = apart && dice.below(2) == 0;
-        let mut like = || if plain { 1 } else { dice.pick(&[0, 1, 4, 16]) };
+        let plain = apart && rng.below(2) == 0;
+        let mut like = || if plain { 1 } else { rng.pick(&[0, 1, 4, 16]) };
         Self {
             likes: (0..SORTS).map(|_| like()).collect(),
             links,
             awake,
-            newest: apart && dice.below(3) > 0,
-            ratio: dice.pick(&[1, 4, 16, 64]),
-            asks: dice.pick(&[1, 4, 10]),
-            deadlines: dice.pick(&[1, 3, 8]),
-            drops: dice.pick(&[0, 2, 10]),
-            copies: dice.pick(&[0, 4, 16]),
-            lazy: dice.pick(&[0, 0, 12, 15]),
+            newest: apart && rng.below(3) > 0,
+            ratio: rng.pick(&[1, 4, 16, 64]),
+            asks: rng.pick(&[1, 4, 10]),
+            deadlines: rng.pick(&[1, 3, 8]),
+            drops: rng.pick(&[0, 2, 10]),
+            copies: rng.pick(&[0, 4, 16]),
+            lazy: rng.pick(&[0, 0, 12, 15]),
         }
     }
 
-    /// What happens next.
-    pub fn choose(&self, cluster: &Cluster, dice: &mut Dice) -> Action {
-        if let Some(action) = self.sync(cluster, dice) {
+    /// Draws the next action.
+    pub fn choose(&self, cluster: &Cluster, rng: &mut Dice) -> Action {
+        if let Some(action) = self.sync(cluster, rng) {
             return action;
         }
         let awake = cluster.nodes().filter(|node| self.awake >> node.0 & 1 == 1);
@@ -106,40 +106,40 @@ impl Mood {
         let leads = |node: &NodeId| cluster.seen[usize::from(node.0)].leads.is_some();
         let leaders: Vec<NodeId> = awake.iter().copied().filter(leads).collect();
         let asks = if leaders.is_empty() { 0 } else { self.asks };
-        let mut drawn = dice.below(60 + asks + self.deadlines + self.drops);
+        let mut drawn = rng.below(60 + asks + self.deadlines + self.drops);
         if drawn < asks {
-            let leader = dice.pick(&leaders);
-            return match dice.below(8) {
+            let leader = rng.pick(&leaders);
+            return match rng.below(8) {
                 0 => Action::Read(leader),
                 _ => Action::Ask(leader),
             };
         }
         drawn -= asks;
         if drawn < self.deadlines || cluster.flights.is_empty() {
-            return Action::Deadline(match dice.below(3) {
-                0 => dice.pick(&awake),
+            return Action::Deadline(match rng.below(3) {
+                0 => rng.pick(&awake),
                 _ => first,
             });
         }
         drawn -= self.deadlines;
         if drawn < self.drops {
-            return Action::Drop(dice.below(cluster.flights.len()));
+            return Action::Drop(rng.below(cluster.flights.len()));
         }
-        match self.message(cluster, dice) {
+        match self.message(cluster, rng) {
             None => Action::Deadline(first),
-            Some(at) if dice.below(60) < self.copies => Action::DeliverCopy(at),
+            Some(at) if rng.below(60) < self.copies => Action::DeliverCopy(at),
             Some(at) => Action::Deliver(at),
         }
     }
 
-    /// Something that becomes durable, if it does now.
-    fn sync(&self, cluster: &Cluster, dice: &mut Dice) -> Option<Action> {
+    /// Returns an action that completes a pending write, or `None` if all writes stay pending.
+    fn sync(&self, cluster: &Cluster, rng: &mut Dice) -> Option<Action> {
         for (node, unsynced) in cluster.nodes().zip(&cluster.unsynced) {
-            if unsynced.promise.is_some() && dice.below(16) >= self.lazy {
+            if unsynced.promise.is_some() && rng.below(16) >= self.lazy {
                 return Some(Action::Promised(node));
             }
-            if unsynced.has_records() && dice.below(16) >= self.lazy {
-                return Some(if self.lazy > 0 && dice.below(2) == 0 {
+            if unsynced.has_records() && rng.below(16) >= self.lazy {
+                return Some(if self.lazy > 0 && rng.below(2) == 0 {
                     Action::LoggedOne(node)
                 } else {
                     Action::Logged(node)
@@ -149,8 +149,8 @@ impl Mood {
         None
     }
 
-    /// The place of the message that comes, if any can.
-    fn message(&self, cluster: &Cluster, dice: &mut Dice) -> Option<usize> {
+    /// Draws the index of the message to deliver. Returns `None` if every message has weight 0.
+    fn message(&self, cluster: &Cluster, rng: &mut Dice) -> Option<usize> {
         let nodes = usize::from(cluster.setup.nodes);
         let weight = |at: usize| {
             let flight = &cluster.flights[at];
@@ -167,10 +167,10 @@ impl Mood {
         if total == 0 {
             return None;
         }
-        if self.newest && dice.below(8) > 0 {
+        if self.newest && rng.below(8) > 0 {
             return weights.iter().rposition(|weight| *weight > 0);
         }
-        let mut drawn = dice.0.next_u64() % total;
+        let mut drawn = rng.0.next_u64() % total;
         weights.iter().position(|weight| {
             let here = drawn < *weight;
             drawn = drawn.saturating_sub(*weight);
@@ -179,7 +179,8 @@ impl Mood {
     }
 }
 
-/// Links between those of an island, or between its hub and the others only.
+/// Returns link weights that connect the nodes in the bit set `island`. With a `hub`, only the
+/// links to and from the hub are included.
 fn within(nodes: usize, island: u32, hub: Option<usize>) -> Vec<u64> {
     (0..nodes * nodes)
         .map(|link| {

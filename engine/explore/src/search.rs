@@ -1,9 +1,9 @@
-//! Goes on from where it has been least.
+//! A randomised search that resumes from rarely visited states.
 //!
-//! A state that shows a [feature](crate::features) that was hardly seen before is kept, one for each
-//! feature. An excursion takes a class at random, of that class one of the rarest states, and goes
-//! on from it for a while in a [mood](crate::mood) (Go-Explore's archive, Ecoffet et al., Nature
-//! 2021, with local features for its cells). Without an archive it is a walk at random.
+//! The search archives one state for each rarely seen [feature](crate::features). An *episode*
+//! picks a random feature class, picks one of the least visited states of that class, and takes 8
+//! to 67 steps from it with freshly drawn [weights](crate::mood). This is Go-Explore (Ecoffet et
+//! al., Nature 2021), with local features as its cells.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,35 +17,34 @@ use crate::cluster::{Action, Cluster, Setup};
 use crate::features::{FEATURES, Feature, features};
 use crate::mood::{Dice, Mood};
 
-/// How a search goes about it.
+/// How a search chooses the states from which it resumes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Strategy {
-    /// Walks at random, with moods that change, each from the beginning.
+    /// Random walks from the initial state, with no archive. The weights change every 40 steps.
     Walk,
-    /// An archive by all that there is to say of a state at once, folded into as many cells as there
-    /// are features.
+    /// An archive keyed by one hash of all features of a state, with [`FEATURES`] buckets.
     Whole,
-    /// An archive by what there is to say of one replica or of a pair.
+    /// An archive keyed by the features of single replicas and of pairs.
     Local,
 }
 
-/// What was found.
+/// A violation and the schedule that leads to it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Found {
-    /// What broke.
+    /// The description of the violation.
     pub what: String,
-    /// What happened, from the beginning.
+    /// The schedule, from the initial state.
     pub actions: Vec<Action>,
 }
 
-/// A way to a state: its last action, and the way before.
+/// A schedule as a linked list from its last action backwards, so that states share prefixes.
 #[derive(Debug)]
 struct Way {
     action: Action,
     before: Option<Arc<Self>>,
 }
 
-/// A state that is kept.
+/// An archived state.
 #[derive(Debug)]
 struct Kept {
     cluster: Cluster,
@@ -54,22 +53,22 @@ struct Kept {
     picked: u32,
 }
 
-/// A state that asked more, or is of a later round, is not kept: what is broken is broken early.
+/// The maximum number of client requests in an archived state. Bugs tend to need only a few.
 const ASKED_MAX: u64 = 4;
-/// See [`ASKED_MAX`].
+/// The highest ballot round in an archived state.
 const ROUND_MAX: u64 = 4;
-/// So many states are kept at most; by local features there are some thousands.
+/// The capacity of the archive. Local features fill a few thousand entries.
 const KEPT_MAX: usize = 10_000;
-/// How long a walk is.
+/// The number of steps in one random walk.
 const WALK: u32 = 400;
 
-/// A search.
+/// A search in progress. Its result depends only on its arguments and the number of steps.
 #[derive(Debug)]
 pub struct Search {
-    dice: Dice,
+    rng: Dice,
     setup: Arc<Setup>,
     strategy: Strategy,
-    /// By feature: how often it was seen.
+    /// One more than the number of times each feature has been seen.
     times: Vec<u32>,
     kept: Vec<Kept>,
     places: BTreeMap<u32, usize>,
@@ -79,13 +78,13 @@ pub struct Search {
 }
 
 impl Search {
-    /// A search by this seed.
+    /// Creates a search whose archive holds only the initial state.
     #[must_use]
     pub fn new(setup: Setup, strategy: Strategy, seed: u64) -> Self {
         let setup = Arc::new(setup);
         let beginning = Feature { class: 0, index: 0 };
         let mut search = Self {
-            dice: Dice(ChaCha8Rng::seed_from_u64(seed)),
+            rng: Dice(ChaCha8Rng::seed_from_u64(seed)),
             strategy,
             times: vec![1; FEATURES],
             kept: Vec::new(),
@@ -99,13 +98,13 @@ impl Search {
         search
     }
 
-    /// How many steps were made.
+    /// Returns the number of steps taken so far.
     #[must_use]
     pub const fn steps(&self) -> u64 {
         self.steps
     }
 
-    /// Searches until something is broken, or for so many steps and at most an excursion more.
+    /// Searches for `steps` more steps, rounded up to a whole episode. Returns the first violation.
     pub fn run(&mut self, steps: u64) -> Option<Found> {
         let until = self.steps.saturating_add(steps);
         while self.steps < until {
@@ -116,21 +115,21 @@ impl Search {
         None
     }
 
-    /// Goes on from one of the rarest states for a while.
+    /// Runs one episode from a rarely visited state.
     fn excursion(&mut self) -> Option<Found> {
         let from = self.pick();
         self.kept[from].picked += 1;
         let mut cluster = self.kept[from].cluster.clone();
         let mut way = self.kept[from].way.clone();
-        let mut mood = Mood::draw(self.setup.nodes, &mut self.dice);
+        let mut mood = Mood::draw(self.setup.nodes, &mut self.rng);
         let length = if self.strategy == Strategy::Walk {
             WALK
         } else {
-            8 + u32::try_from(self.dice.below(60)).unwrap_or(0)
+            8 + u32::try_from(self.rng.below(60)).unwrap_or(0)
         };
         let mut fresh = Vec::new();
         for step in 1..=length {
-            let action = mood.choose(&cluster, &mut self.dice);
+            let action = mood.choose(&cluster, &mut self.rng);
             self.steps += 1;
             way = Some(Arc::new(Way {
                 action,
@@ -147,7 +146,7 @@ impl Search {
             };
             if self.strategy == Strategy::Walk {
                 if step % 40 == 0 {
-                    mood = Mood::draw(self.setup.nodes, &mut self.dice);
+                    mood = Mood::draw(self.setup.nodes, &mut self.rng);
                 }
                 continue;
             }
@@ -169,7 +168,8 @@ impl Search {
         None
     }
 
-    /// Counts features; says which is the rarest of those that were hardly seen, if any was.
+    /// Counts the features, and returns the rarest of those whose count was a power of two up to
+    /// 64.
     fn rarest(&mut self, fresh: &[Feature]) -> Option<Feature> {
         let mut rarest: Option<(u32, Feature)> = None;
         for feature in fresh {
@@ -184,13 +184,13 @@ impl Search {
         rarest.map(|(_, feature)| feature)
     }
 
-    /// The place of a state that was gone on from least.
+    /// Returns the archive index of the least visited of nine samples from a random class.
     fn pick(&mut self) -> usize {
-        let class = self.dice.below(self.classes.len());
+        let class = self.rng.below(self.classes.len());
         let class = &self.classes[class];
-        let mut best = self.dice.pick(class);
+        let mut best = self.rng.pick(class);
         for _ in 0..8 {
-            let other = self.dice.pick(class);
+            let other = self.rng.pick(class);
             let cost = |at: usize| {
                 let kept: &Kept = &self.kept[at];
                 4 * kept.picked + self.times[kept.feature.index as usize]
@@ -236,7 +236,7 @@ impl Search {
     }
 }
 
-/// Makes one feature of many.
+/// Replaces the features by a single feature that hashes them all.
 fn merge(features: &mut Vec<Feature>) {
     let index = features.iter().fold(0_u32, |all, feature| {
         (all ^ feature.index).wrapping_mul(0x9E37_79B1)
@@ -248,15 +248,15 @@ fn merge(features: &mut Vec<Feature>) {
     });
 }
 
-/// A step; what breaks is an error, also where a contract panics.
+/// Performs one action, catching panics.
 ///
 /// # Errors
-/// What broke.
+/// The violation or the failed assertion.
 pub(crate) fn step_of(cluster: &mut Cluster, action: Action) -> Result<Option<NodeId>, String> {
     judged(|| cluster.step(action))
 }
 
-/// The actions of a way, the first first.
+/// Returns the actions of a schedule in execution order.
 fn actions(mut way: Option<&Arc<Way>>) -> Vec<Action> {
     let mut actions = Vec::new();
     while let Some(here) = way {

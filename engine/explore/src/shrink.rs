@@ -1,4 +1,4 @@
-//! The few actions that matter, of the many that a search took.
+//! Replays and minimises a failing schedule.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,10 +10,12 @@ use crate::cluster::{Action, Cluster, Flight, Setup};
 use crate::search::{Found, step_of};
 use crate::sort::sort;
 
-/// An action by what it means, whatever else is under way.
+/// An action that identifies its message independently of unrelated messages in flight. It keeps
+/// its meaning when other actions are removed from the schedule.
 #[derive(Clone, Copy, Debug)]
 enum Named {
-    /// What becomes of a message of this sort: the oldest under way but so many.
+    /// Delivers, duplicates or drops the message of this link and kind that has `older` such
+    /// messages ahead of it.
     Message {
         from: NodeId,
         to: NodeId,
@@ -25,7 +27,7 @@ enum Named {
 }
 
 impl Named {
-    /// The name of an action here.
+    /// Converts an action that is about to be performed on `cluster`.
     fn of(cluster: &Cluster, action: Action) -> Self {
         let (at, fate): (usize, fn(usize) -> Action) = match action {
             Action::Deliver(at) => (at, Action::Deliver),
@@ -47,7 +49,7 @@ impl Named {
         }
     }
 
-    /// What this name means here, if anything.
+    /// Returns the action on `cluster`, or `None` if the message is not in flight.
     fn here(self, cluster: &Cluster) -> Option<Action> {
         match self {
             Self::Other(action) => Some(action),
@@ -67,49 +69,51 @@ impl Named {
     }
 }
 
-/// Something that happened, to be read.
+/// A step of a replayed schedule, for display.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Event {
-    /// A message came.
+    /// A message was delivered.
     Heard {
-        /// From.
+        /// The sender.
         from: NodeId,
-        /// To.
+        /// The recipient.
         to: NodeId,
-        /// What it says.
+        /// The message.
         message: Arc<Message>,
     },
-    /// Anything else.
+    /// Any other action.
     Did(Action),
 }
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Heard { from, to, message } => write!(f, "{to} hears from {from} {message:?}"),
-            Self::Did(Action::Deadline(node)) => write!(f, "{node}'s patience ends"),
-            Self::Did(Action::Ask(node)) => write!(f, "{node} is asked for something new"),
-            Self::Did(Action::Read(node)) => write!(f, "{node} is asked for a read"),
-            Self::Did(Action::Promised(node)) => write!(f, "{node}'s promise is durable"),
-            Self::Did(Action::Logged(node)) => write!(f, "{node}'s log is durable"),
-            Self::Did(Action::LoggedOne(node)) => write!(f, "a record of {node} is durable"),
+            Self::Heard { from, to, message } => {
+                write!(f, "{to} receives from {from}: {message:?}")
+            }
+            Self::Did(Action::Deadline(node)) => write!(f, "{node}'s timer fires"),
+            Self::Did(Action::Ask(node)) => write!(f, "{node} receives a command"),
+            Self::Did(Action::Read(node)) => write!(f, "{node} receives a read"),
+            Self::Did(Action::Promised(node)) => write!(f, "{node} persists its promise"),
+            Self::Did(Action::Logged(node)) => write!(f, "{node} persists its log"),
+            Self::Did(Action::LoggedOne(node)) => write!(f, "{node} persists one log record"),
             Self::Did(Action::Drop(_)) => write!(f, "a message is lost"),
             Self::Did(other) => write!(f, "{other:?}"),
         }
     }
 }
 
-/// What a way comes to.
+/// The result of a replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Outcome {
-    /// What broke, if anything did.
+    /// The violation, if there was one.
     pub broken: Option<String>,
-    /// What happened.
+    /// The steps taken, up to and including the violation.
     pub events: Vec<Event>,
     done: Vec<Action>,
 }
 
-/// Takes a way again.
+/// Replays a schedule from the initial state, stopping at the first violation.
 #[must_use]
 pub fn replay(setup: &Setup, actions: &[Action]) -> Outcome {
     let names: Vec<Step> = actions.iter().map(|action| Step::Exact(*action)).collect();
@@ -122,7 +126,8 @@ enum Step {
     Named(Named),
 }
 
-/// Takes a way, and names what is taken.
+/// Runs the steps, skipping those whose message is not in flight. Also returns the performed steps
+/// as [`Named`] actions.
 fn again(setup: &Setup, steps: &[Step]) -> (Outcome, Vec<Named>) {
     let mut cluster = Cluster::new(Arc::new(setup.clone()));
     let mut outcome = Outcome {
@@ -160,8 +165,8 @@ fn again(setup: &Setup, steps: &[Step]) -> (Outcome, Vec<Named>) {
     (outcome, names)
 }
 
-/// Fewer actions that break the same: those that can be left out one by one, or many at once (delta
-/// debugging, Zeller and Hildebrandt 2002).
+/// Removes actions from a failing schedule while it still causes the same kind of violation. Uses
+/// delta debugging (Zeller and Hildebrandt, 2002), down to single actions.
 #[must_use]
 pub fn shrink(setup: &Setup, found: &Found) -> Found {
     let same = |what: &str| kind(what) == kind(&found.what);
@@ -197,7 +202,7 @@ pub fn shrink(setup: &Setup, found: &Found) -> Found {
     }
 }
 
-/// What kind of thing broke: a contract's name, a panic, or a check's name.
+/// Returns the kind of a violation: `contract NAME`, `panic`, or the name of a check.
 fn kind(what: &str) -> &str {
     let until = if what.starts_with("contract ") { 2 } else { 1 };
     let end = what.match_indices([' ', ':']).nth(until - 1);

@@ -1,11 +1,11 @@
-//! Sorts of message: what there is of one that matters to who hears it.
+//! Classifies messages by their effect on the recipient.
 
 use synod_engine::message::Message;
 
-/// How many sorts there are.
+/// The number of message kinds.
 pub const SORTS: usize = 17;
 
-/// The sort of a message, below [`SORTS`].
+/// Returns the kind of a message, as an index less than [`SORTS`].
 #[must_use]
 pub fn sort(message: &Message) -> usize {
     match message {
@@ -35,12 +35,12 @@ pub fn sort(message: &Message) -> usize {
     }
 }
 
-/// A question for what is chosen.
+/// The kind of a request for chosen values or for a snapshot.
 pub const CATCH_UP: usize = 15;
-/// Its answer.
+/// The kind of the reply to such a request.
 pub const CATCH_UP_REPLY: usize = 16;
 
-/// What a message may lead to, coarsely; none where that hardly matters.
+/// Returns the category of a message, or `None` if coverage features ignore the message.
 #[must_use]
 pub fn matter(message: &Message) -> Option<Matter> {
     match message {
@@ -53,28 +53,29 @@ pub fn matter(message: &Message) -> Option<Matter> {
     }
 }
 
-/// What a message may lead to.
+/// A coarse message category, used in coverage features.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Matter {
-    /// A promise is asked for.
+    /// A prepare (phase 1a).
     Prepare,
-    /// A promise is given.
+    /// A promise (phase 1b).
     Promise,
-    /// A leader speaks.
+    /// A proposal (phase 2a) or a heartbeat.
     Lead,
-    /// A vote is told.
+    /// The acknowledgement of a proposal (phase 2b).
     Vote,
-    /// What is chosen is told.
+    /// A catch-up reply.
     Teach,
 }
 
-/// Lost first when there is no more room: these change least.
+/// Returns whether a message has little effect. Such messages are dropped first when the network is
+/// full.
 #[must_use]
 pub fn is_idle(message: &Message) -> bool {
     matches!(sort(message), 0..=2 | 11 | 13 | 14 | CATCH_UP)
 }
 
-/// Whether there is no more to hear in the old message than in the new one.
+/// Returns whether `old` carries no information beyond `new`, so that `new` can replace it.
 #[must_use]
 pub fn supersedes(new: &Message, old: &Message) -> bool {
     match (new, old) {

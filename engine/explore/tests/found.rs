@@ -1,4 +1,4 @@
-//! Planted bugs that a search finds in so many steps, and honest code in which it finds nothing.
+//! The randomised search finds injected bugs within a step budget, and finds nothing without them.
 
 use synod_engine::bugs::Bug;
 use synod_explore::cluster::Setup;
@@ -15,11 +15,11 @@ fn setup(bug: Option<Bug>, contracts: bool) -> Setup {
     }
 }
 
-/// How many steps a search takes at most.
+/// The step budget of one search.
 const STEPS: u64 = 200_000;
 
 #[test]
-fn bugs_are_found_and_shrunk_to_ways_that_replay() {
+fn injected_bugs_are_found_shrunk_and_replayed() {
     for bug in [
         Bug::AcceptBelowPromise,
         Bug::AcceptDoesNotRaisePromise,
@@ -42,7 +42,7 @@ fn bugs_are_found_and_shrunk_to_ways_that_replay() {
 }
 
 #[test]
-fn nothing_is_found_in_honest_code() {
+fn correct_engine_has_no_violation() {
     for (seed, strategy) in [Strategy::Local, Strategy::Whole, Strategy::Walk]
         .into_iter()
         .enumerate()
@@ -54,7 +54,7 @@ fn nothing_is_found_in_honest_code() {
 }
 
 #[test]
-fn a_search_is_a_function_of_its_seed() {
+fn search_is_deterministic() {
     let setup = setup(Some(Bug::AcceptBelowPromise), false);
     let once = || {
         let mut search = Search::new(setup.clone(), Strategy::Local, 7);

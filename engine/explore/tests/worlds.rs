@@ -1,5 +1,5 @@
-//! Small worlds: honest ones that end with nothing broken, reductions that lose nothing, and planted
-//! bugs that are found by a shortest way.
+//! The model checker passes the correct engine and finds injected bugs, and its reductions are
+//! sound.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ const fn plan(bounds: Bounds) -> Plan {
     }
 }
 
-/// A change of leader, one value, and a restart.
+/// Returns bounds with a leader change, one command and a restart.
 const fn with_a_restart() -> Bounds {
     Bounds {
         restarts: 1,
@@ -27,7 +27,7 @@ const fn with_a_restart() -> Bounds {
 }
 
 #[test]
-fn every_state_of_honest_worlds_is_right() {
+fn correct_engine_passes_exhaustive_search() {
     let restart = with_a_restart();
     let pages = Bounds {
         message_bytes: 1,
@@ -53,11 +53,11 @@ fn every_state_of_honest_worlds_is_right() {
 }
 
 #[test]
-fn a_search_is_a_function_of_its_plan_and_can_be_cut() {
+fn search_is_deterministic_and_stops_at_its_limits() {
     let once = || search(plan(Bounds::new(3, 2, 1)), &mut |_| true).1;
     assert_eq!(once(), once());
     let large = plan(Bounds::new(3, 3, 2));
-    let cut = |goes_on: &mut dyn FnMut(&Counts) -> bool| search(large, goes_on);
+    let cut = |keep_going: &mut dyn FnMut(&Counts) -> bool| search(large, keep_going);
     let (end, counts) = cut(&mut |counts| counts.states < 100_000);
     assert!(matches!(end, End::Told) && counts.states >= 100_000);
     let small = Plan {
@@ -68,10 +68,10 @@ fn a_search_is_a_function_of_its_plan_and_can_be_cut() {
     assert!(matches!(end, End::Memory) && counts.bytes >= 4 << 20);
 }
 
-/// By node: slots, and the numbers of values.
+/// The committed slots of each node, with values numbered in order of first appearance.
 type Shape = [Vec<(u64, usize)>; 3];
 
-/// What is taken for chosen, whoever the replicas are, and whatever the values.
+/// Returns the reachable combinations of committed values, up to renaming of replicas and values.
 fn shapes(plan: Plan) -> BTreeSet<Shape> {
     const ORDERS: [[usize; 3]; 6] = [
         [0, 1, 2],
@@ -98,7 +98,7 @@ fn shapes(plan: Plan) -> BTreeSet<Shape> {
 }
 
 #[test]
-fn reductions_lose_nothing_that_can_be_taken_for_chosen() {
+fn reductions_preserve_the_reachable_commits() {
     const ALL: Reductions = Reductions::ALL;
     let each = [
         Reductions {
@@ -130,7 +130,7 @@ fn reductions_lose_nothing_that_can_be_taken_for_chosen() {
         let found = shapes(without(change, reductions));
         assert_eq!(found, all, "{reductions:?}");
     }
-    // Canvasses alone make a world of one campaign as large as others of two.
+    // With pre-vote messages, one campaign has as many states as two campaigns without them.
     let still = Bounds::new(3, 1, 2);
     let canvass = Reductions {
         canvass: false,
@@ -141,7 +141,7 @@ fn reductions_lose_nothing_that_can_be_taken_for_chosen() {
     assert_eq!(shapes(without(still, canvass)), all);
 }
 
-/// What is found of a planted bug, and in how many states.
+/// Finds `bug` and checks that its trace replays. Returns the violation and the number of states.
 fn found(bug: Bug, judges: Judges, bounds: Bounds, reductions: Reductions) -> (Broken, u64) {
     let plan = Plan {
         judges,
@@ -162,11 +162,11 @@ fn found(bug: Bug, judges: Judges, bounds: Bounds, reductions: Reductions) -> (B
 }
 
 fn world(name: &str) -> Bounds {
-    World::named(name).expect("it is documented").bounds
+    World::named(name).expect("the world is predefined").bounds
 }
 
 #[test]
-fn bugs_make_replicas_disagree_within_the_bounds() {
+fn injected_bugs_violate_agreement_within_the_bounds() {
     let two = Bounds::new(3, 2, 2);
     let pages = Bounds {
         asks_each: 2,
@@ -202,7 +202,7 @@ fn bugs_make_replicas_disagree_within_the_bounds() {
 }
 
 #[test]
-fn bugs_that_need_five_replicas_or_other_judges_are_found() {
+fn bugs_that_need_five_replicas_or_stronger_checks_are_found() {
     let (two, five) = (Bounds::new(3, 2, 2), Bounds::new(5, 2, 1));
     let damaged = Bounds {
         restarts: 1,
@@ -244,8 +244,8 @@ fn bugs_that_need_five_replicas_or_other_judges_are_found() {
 }
 
 #[test]
-fn a_reduction_may_hide_a_bug_that_is_found_without_it() {
-    // Votes of an old ballot change nothing in code that is right, and are forgotten.
+fn bug_hidden_by_a_reduction_is_found_without_it() {
+    // A correct engine ignores acknowledgements of an old ballot, so the reduction discards them.
     let reductions = Reductions {
         spent: false,
         ..Reductions::ALL
@@ -256,11 +256,11 @@ fn a_reduction_may_hide_a_bug_that_is_found_without_it() {
 }
 
 #[test]
-fn reads_that_miss_an_answer_are_found() {
+fn stale_reads_are_found() {
     for bug in [
         Bug::ReadBeforeRecoveryCommits,
         Bug::ReadIgnoresApplyLag,
-        // Their answers lead to states that right answers lead to as well.
+        // The stale replies of these two bugs lead to states that correct replies also reach.
         Bug::ReadConfirmedByLateAnswer,
         Bug::ReadLeaseFromAckReceipt,
     ] {

@@ -1,37 +1,38 @@
-//! How small a world is, who judges it, and which states are not told apart.
+//! The configuration of a model-checking run: its bounds, checks and state-space reductions.
 
 use std::fmt;
 
 use synod_engine::bugs::Bug;
 
-/// How often what is bounded happens, in the whole world. Loss, copies and reordering of messages
-/// have no bound.
+/// The limits of a world. Counts are totals over all replicas unless stated otherwise. Message
+/// loss, duplication and reordering are unbounded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bounds {
-    /// Replicas: 3 or 5.
+    /// The number of replicas: 3 or 5.
     pub nodes: u8,
-    /// Campaigns, which are ballots; no ballot's round is above this number either.
+    /// The number of campaigns, and so of ballots. It also limits the round of a ballot.
     pub campaigns: u8,
-    /// New things that clients ask leaders for, which are slots.
+    /// The number of client commands. Each takes one slot.
     pub asks: u8,
-    /// Of them, those that one replica is asked for.
+    /// The number of client commands that any one replica receives.
     pub asks_each: u8,
-    /// Reads that clients ask leaders for.
+    /// The number of client reads.
     pub reads: u8,
-    /// Heartbeats, beside the one that each new leader begins with.
+    /// The number of heartbeats, not counting each new leader's first.
     pub beats: u8,
-    /// Restarts.
+    /// The number of restarts.
     pub restarts: u8,
-    /// Of them, those with a log that is damaged.
+    /// The number of those restarts that find a corrupt log.
     pub damages: u8,
-    /// Slots that a leader keeps under way at once.
+    /// The number of slots that a leader keeps in flight.
     pub window: u64,
-    /// The bytes of votes or values in a message: 1 puts each on a page of its own.
+    /// The limit on the accepts or values in one message, in bytes. With 1, each gets its own page.
     pub message_bytes: u32,
 }
 
 impl Bounds {
-    /// No reads, beats and restarts, and room for everything in a message and in a window.
+    /// Returns bounds with no reads, extra heartbeats or restarts, a window of 4 slots, and
+    /// messages large enough to avoid paging.
     #[must_use]
     pub const fn new(nodes: u8, campaigns: u8, asks: u8) -> Self {
         Self {
@@ -65,27 +66,28 @@ impl fmt::Display for Bounds {
         } = self;
         write!(
             f,
-            "{nodes} replicas, {campaigns} campaigns, {asks} asks of at most {asks_each} each, {reads} reads, {beats} beats, \
-             {restarts} restarts, {damages} with a damaged log, a window of {window}, {message_bytes} bytes in a message"
+            "{nodes} replicas, {campaigns} campaigns, {asks} commands ({asks_each} per replica), \
+             {reads} reads, {beats} heartbeats, {restarts} restarts ({damages} with a corrupt \
+             log), window {window}, {message_bytes} bytes per message"
         )
     }
 }
 
-/// A world that is documented.
+/// A predefined world.
 #[derive(Clone, Copy, Debug)]
 pub struct World {
-    /// Its name.
+    /// The name by which `--world` selects the world.
     pub name: &'static str,
-    /// How small it is.
+    /// The limits.
     pub bounds: Bounds,
-    /// Whether all its states fit into the memory that a search takes.
+    /// Whether an exhaustive search fits into the default memory limit.
     pub ends: bool,
 }
 
-/// All of them. Those of three replicas that end do so in ten CPU minutes together, and so does the first
-/// one of five; the others are visited as deep as these allow.
+/// The predefined worlds. The exhaustible worlds of three replicas take under ten CPU minutes in
+/// total, and so does `five`. The others are searched as deeply as time and memory allow.
 pub const WORLDS: [World; 10] = [
-    // Three ballots, and two values for a slot.
+    // Three ballots, and two competing values for one slot.
     World {
         name: "duel",
         bounds: Bounds {
@@ -94,14 +96,14 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // Three slots under way, and a change of leader.
+    // Three slots in flight, and a leader change.
     World {
         name: "slots",
         bounds: Bounds::new(3, 2, 3),
         ends: true,
     },
-    // Two slots, each vote on a page of its own, a change of leader, and a heartbeat that says what
-    // is chosen.
+    // Two slots, one accept per promise page, a leader change, and a heartbeat that carries the
+    // commit index.
     World {
         name: "pages",
         bounds: Bounds {
@@ -111,7 +113,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // A death, a change of leader, and two values for a slot.
+    // A crash, a leader change, and two competing values for one slot.
     World {
         name: "restart",
         bounds: Bounds {
@@ -121,7 +123,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // Two deaths, and a change of leader.
+    // Two crashes and a leader change.
     World {
         name: "deaths",
         bounds: Bounds {
@@ -130,7 +132,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // A log that is damaged, a change of leader, and two values for a slot.
+    // A corrupt log, a leader change, and two competing values for one slot.
     World {
         name: "damage",
         bounds: Bounds {
@@ -141,7 +143,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // The same with a leader more, who may count on the replica that was repaired; it does not end.
+    // A corrupt log and a third leader, whose quorum may include the repaired replica.
     World {
         name: "repair",
         bounds: Bounds {
@@ -151,7 +153,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: false,
     },
-    // A read, and a change of leader.
+    // A read and a leader change.
     World {
         name: "read",
         bounds: Bounds {
@@ -160,7 +162,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // Five replicas, a change of leader, and two values for a slot.
+    // Five replicas, a leader change, and two competing values for one slot.
     World {
         name: "five",
         bounds: Bounds {
@@ -169,7 +171,7 @@ pub const WORLDS: [World; 10] = [
         },
         ends: true,
     },
-    // The same with three ballots; it does not end.
+    // Like `five`, with three ballots.
     World {
         name: "deep",
         bounds: Bounds {
@@ -181,59 +183,60 @@ pub const WORLDS: [World; 10] = [
 ];
 
 impl World {
-    /// The world of that name.
+    /// Returns the predefined world with this name.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         WORLDS.into_iter().find(|world| world.name == name)
     }
 }
 
-/// Who judges; each judges what those before do, too.
+/// The checks to run. Each level includes the levels before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Judges {
-    /// Nobody: what happens is only counted.
+    /// No checks: states are only counted.
     Nobody,
-    /// Agreement: no two replicas, and none before and after a restart, take different values for
-    /// chosen in a slot. And no read misses what was answered for before it was asked.
+    /// No two replicas commit different values in a slot, even across restarts. Every read sees
+    /// all slots that were acknowledged to a client before the read was invoked.
     Agreement,
-    /// The ledger: what is taken for chosen is, what is proposed is safe, what is said is true.
+    /// The reference model: committed values are chosen, proposals are safe, and messages are true.
     Ledger,
-    /// The engine's contracts.
+    /// The engine's own assertions.
     Contracts,
 }
 
-/// Which states are not told apart, or not visited, because others show all that they could.
+/// State-space reductions. Each one merges or skips states whose behaviour other states cover.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Reductions {
-    /// Candidates are the first replicas. A replica's number matters only where ballots are compared,
-    /// and who never campaigns is in no ballot: a way with other candidates is one with these, renamed
-    /// in their order. So a replica campaigns only if there are campaigns left for all before it that
-    /// did not yet.
+    /// Symmetry: only the lowest-numbered replicas campaign. A replica's id matters only when
+    /// ballots are compared, and a replica that never campaigns is in no ballot. So an
+    /// order-preserving renaming maps any trace to one with these candidates. A replica may
+    /// campaign only if a campaign remains for each lower-numbered replica that has not had one.
     pub candidates: bool,
-    /// A canvass is granted at once, by a quorum that has promised nothing as high; its messages are
-    /// not sent. Who is granted later could begin now and be slow to be heard; who is not granted does
-    /// nothing. A leader that gives up to canvass does both in one step: between the two it only
-    /// ignores what could as well not come. (The grants may be of before a death: who canvasses has them,
-    /// whether or not it says so.)
+    /// A pre-vote succeeds instantly, without messages, if a quorum has promised only lower
+    /// ballots. A later success is equivalent to an instant one with delayed prepares, and a failed
+    /// pre-vote has no effect. A leader steps down and starts its pre-vote in one step: in between
+    /// it would only ignore messages, which could equally be lost. The grants may date from before
+    /// a crash, so a replica in a pre-vote receives them whether or not it sent a request.
     pub canvass: bool,
-    /// While no restart is left, what is written is durable in the same step. Nobody else sees when:
-    /// what waits for it could be said now and come late. (A ballot whose promise is not durable
-    /// before a higher one is asked for is never heard of, as if there had been no campaign.)
+    /// Once no restart remains, a write becomes durable in the step that issues it. Other replicas
+    /// cannot tell a slow write from a delayed message. A ballot that is superseded before its
+    /// promise is durable is never sent, which is equivalent to not campaigning.
     pub durable: bool,
-    /// What changes nothing for who hears it is not sent: a leader's resignation, which ends patience
-    /// that may end anyway, and answers to heartbeats while nobody reads.
+    /// Messages that add no behaviour are not sent: a leader's resignation, which only expires a
+    /// timer that may expire anyway, and heartbeat replies in a world without reads.
     pub idle: bool,
-    /// A refusal, and what is chosen, are told at once, from the state that the answerer is in, and
-    /// are not kept, but for what is chosen when the answerer dies: it may forget that. (A refusal
-    /// of before a death ends no more than patience does.) A promise is told once.
+    /// Rejections and catch-up replies are delivered at once, from the sender's current state, and
+    /// are not stored. A crashing replica may forget chosen values, so its possible catch-up
+    /// replies are stored then. A rejection from before a crash has no more effect than a timeout.
+    /// Each page of a promise is sent only once.
     pub answers: bool,
-    /// A promise, or a vote that is told, which changes nothing for who gets it is forgotten: it never
-    /// will. It was counted, or is of a ballot that its addressee does not strive for any more.
+    /// A promise or an accept acknowledgement is discarded once it has no effect on its recipient.
+    /// It can never have one again: it was counted, or the recipient has abandoned its ballot.
     pub spent: bool,
 }
 
 impl Reductions {
-    /// All of them.
+    /// Every reduction enabled.
     pub const ALL: Self = Self {
         candidates: true,
         canvass: true,
@@ -242,7 +245,7 @@ impl Reductions {
         answers: true,
         spent: true,
     };
-    /// None of them.
+    /// Every reduction disabled.
     pub const NONE: Self = Self {
         candidates: false,
         canvass: false,
@@ -253,24 +256,24 @@ impl Reductions {
     };
 }
 
-/// What is searched, and how.
+/// The configuration of one search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Plan {
-    /// How small the world is.
+    /// The limits of the world.
     pub bounds: Bounds,
-    /// Who judges.
+    /// The checks to run.
     pub judges: Judges,
-    /// The planted bug.
+    /// The injected bug, if any.
     pub bug: Option<Bug>,
-    /// What is not told apart.
+    /// The enabled reductions.
     pub reductions: Reductions,
-    /// The search ends when it takes more memory than so many bytes, as it accounts for them.
+    /// The search stops when its own estimate of its memory exceeds this many bytes.
     pub bytes_max: u64,
 }
 
 impl Plan {
-    /// Whether all that is written becomes durable in the same step, after so many restarts.
-    pub(super) const fn settles(&self, restarts: u8) -> bool {
+    /// Returns whether writes become durable immediately once `restarts` restarts have happened.
+    pub(super) const fn instant_sync(&self, restarts: u8) -> bool {
         self.reductions.durable && restarts == self.bounds.restarts
     }
 }

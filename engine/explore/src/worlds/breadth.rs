@@ -1,4 +1,4 @@
-//! Every state of a small world, breadth first, so that what breaks is told by a shortest way.
+//! The breadth-first search over global states.
 
 use std::collections::BTreeSet;
 
@@ -11,57 +11,57 @@ use super::tables::{Step, Tables};
 use super::visited::Visited;
 use super::way::Move;
 
-/// What each replica took for chosen: by node, the slots and digests of the values.
+/// The committed `(slot, value digest)` pairs of each replica, indexed by node.
 pub type Taken = Vec<Vec<(u64, u64)>>;
 
-/// Something that broke, and a shortest way to it.
+/// A violation and a shortest trace that leads to it.
 #[derive(Clone, Debug)]
 pub struct Broken {
-    /// What.
+    /// The description of the violation.
     pub what: String,
-    /// From the beginning.
+    /// The trace, from the initial state.
     pub way: Vec<Move>,
 }
 
 /// Why a search ended.
 #[derive(Clone, Debug)]
 pub enum End {
-    /// Every state was visited.
+    /// Every reachable state was visited.
     Complete,
-    /// Something broke.
+    /// A check failed.
     Broken(Broken),
-    /// There is no more memory.
+    /// The memory limit was reached.
     Memory,
-    /// It was told to.
+    /// The caller's callback stopped the search.
     Told,
 }
 
-/// How far a search is.
+/// The progress of a search.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Counts {
-    /// States that were visited.
+    /// The number of distinct states visited.
     pub states: u64,
-    /// Of them, those whose every step was taken.
+    /// The number of states whose successors have all been visited.
     pub expanded: u64,
-    /// Steps from a state to another one.
+    /// The number of transitions between distinct states.
     pub transitions: u64,
-    /// Every state that is so many steps away from the beginning, on its shortest way, was visited;
-    /// when the search is complete, the farthest one is so far away.
+    /// Every state within this many steps of the initial state has been visited. In a complete
+    /// search, this is the distance of the farthest state.
     pub depth: u32,
-    /// Replicas' states, with their disks and pasts, that the states are made of.
+    /// The number of distinct per-replica states.
     pub cells: u64,
-    /// Different messages.
+    /// The number of distinct messages.
     pub messages: u64,
-    /// How often the engine ran; every other step was looked up.
+    /// The number of times the engine ran. All other steps came from the cache.
     pub engine_steps: u64,
-    /// Memory, in bytes, as accounted for.
+    /// The estimated memory use in bytes.
     pub bytes: u64,
 }
 
-/// How many states are expanded between two questions whether to go on.
+/// The number of states expanded between checks of the memory limit and the callback.
 const BETWEEN: u64 = 1 << 14;
 
-/// A search of the states of `N` replicas.
+/// A breadth-first search of a world with `N` replicas.
 #[derive(Debug)]
 pub(super) struct Breadth<const N: usize> {
     tables: Tables,
@@ -80,19 +80,20 @@ impl<const N: usize> Breadth<N> {
         };
         let nodes = (0..).map(NodeId).take(N);
         let cells: Vec<u32> = nodes.map(|node| search.tables.first(node)).collect();
-        let first = cells.try_into().expect("as many cells as nodes");
+        let first = cells.try_into().expect("there is one cell per node");
         search.visited.insert(first, 0);
         search
     }
 
-    /// Visits states until there are no more. `goes_on` is asked now and then.
-    pub(super) fn run(&mut self, goes_on: &mut dyn FnMut(&Counts) -> bool) -> (End, Counts) {
-        let end = self.visit_all(goes_on);
+    /// Runs the search to its end. Calls `keep_going` periodically, and stops if it returns
+    /// `false`.
+    pub(super) fn run(&mut self, keep_going: &mut dyn FnMut(&Counts) -> bool) -> (End, Counts) {
+        let end = self.visit_all(keep_going);
         self.count();
         (end, self.counts)
     }
 
-    /// What replicas take for chosen, in each state.
+    /// Returns the distinct combinations of committed values among the visited states.
     pub(super) fn taken(&self) -> BTreeSet<Taken> {
         let cell = |cell: &u32| &self.tables.cells[*cell as usize].cell;
         let taken = |state: &[u32; N]| state.iter().map(|at| cell(at).taken.clone()).collect();
@@ -101,7 +102,7 @@ impl<const N: usize> Breadth<N> {
             .collect()
     }
 
-    fn visit_all(&mut self, goes_on: &mut dyn FnMut(&Counts) -> bool) -> End {
+    fn visit_all(&mut self, keep_going: &mut dyn FnMut(&Counts) -> bool) -> End {
         let mut at = 0;
         let mut layer_end = 1;
         while at < self.visited.len() {
@@ -119,7 +120,7 @@ impl<const N: usize> Breadth<N> {
                 if self.counts.bytes > self.tables.plan.bytes_max {
                     return End::Memory;
                 }
-                if !goes_on(&self.counts) {
+                if !keep_going(&self.counts) {
                     return End::Told;
                 }
             }
@@ -142,39 +143,39 @@ impl<const N: usize> Breadth<N> {
         all.fold(Used::default(), Used::plus)
     }
 
-    /// Visits all states that are one step away from this one.
+    /// Visits and checks all successors of state `at`.
     fn expand(&mut self, at: usize) -> Result<(), Broken> {
         let state = self.visited.state(at);
         let used = self.used(&state);
-        let settles = self.tables.plan.settles(used.restarts);
+        let instant_sync = self.tables.plan.instant_sync(used.restarts);
         let mut inputs = std::mem::take(&mut self.inputs);
-        self.inputs(&state, used, settles, &mut inputs);
+        self.inputs(&state, used, instant_sync, &mut inputs);
         let mut at_input = 0;
         while let Some((node, input)) = inputs.get(at_input).copied() {
             at_input += 1;
-            let (next, deeds) = match self.tables.step(state[node], input, settles) {
+            let (next, outputs) = match self.tables.step(state[node], input, instant_sync) {
                 Step::Idle => continue,
                 Step::Answers(list) => {
                     self.tables.hear_answers(list, &mut inputs);
                     continue;
                 }
-                Step::Broken(told) => {
-                    let what = self.tables.broken[told as usize].clone();
+                Step::Broken(violation) => {
+                    let what = self.tables.broken[violation as usize].clone();
                     return Err(self.broken(what, at, node, input));
                 }
-                Step::Next(next, deeds) => (next, deeds),
+                Step::Next(next, outputs) => (next, outputs),
             };
             if !self.is_within(&state, used, node, next, input) {
                 continue;
             }
-            let other = self.after(state, node, next, settles);
+            let other = self.after(state, node, next, instant_sync);
             if other == state {
                 continue;
             }
             self.counts.transitions += 1;
             let is_new = self.visited.insert(other, at);
-            if (is_new || self.tables.answers_reads(deeds))
-                && let Err(what) = judge(&self.tables, &other, node, deeds)
+            if (is_new || self.tables.answers_reads(outputs))
+                && let Err(what) = judge(&self.tables, &other, node, outputs)
             {
                 return Err(self.broken(what, at, node, input));
             }
@@ -183,26 +184,38 @@ impl<const N: usize> Breadth<N> {
         Ok(())
     }
 
-    /// The state that a step leads to.
-    fn after(&mut self, mut state: [u32; N], node: usize, next: u32, settles: bool) -> [u32; N] {
+    /// Returns the global state after `node` moves to cell `next`, without obsolete messages.
+    fn after(
+        &mut self,
+        mut state: [u32; N],
+        node: usize,
+        next: u32,
+        instant_sync: bool,
+    ) -> [u32; N] {
         state[node] = next;
         if self.tables.plan.reductions.spent {
             for other in (0..N).filter(|other| *other != node) {
-                state[other] = self.tables.unspent(state[other], next, settles);
-                state[node] = self.tables.unspent(state[node], state[other], settles);
+                state[other] = self.tables.unspent(state[other], next, instant_sync);
+                state[node] = self.tables.unspent(state[node], state[other], instant_sync);
             }
         }
         state
     }
 
-    /// What can come in, and to whom.
-    fn inputs(&self, state: &[u32; N], used: Used, settles: bool, into: &mut Vec<(usize, Input)>) {
+    /// Fills `into` with the `(node, input)` pairs that are enabled in `state`.
+    fn inputs(
+        &self,
+        state: &[u32; N],
+        used: Used,
+        instant_sync: bool,
+        into: &mut Vec<(usize, Input)>,
+    ) {
         into.clear();
         let plan = &self.tables.plan;
-        let kept = |node: usize| &self.tables.cells[state[node] as usize];
-        if settles && let Some(node) = (0..N).find(|node| kept(*node).pends) {
-            // Only after the last restart: what the others had not written yet.
-            let input = if kept(node).cell.writes_promise() {
+        let entry = |node: usize| &self.tables.cells[state[node] as usize];
+        if instant_sync && let Some(node) = (0..N).find(|node| entry(*node).pends) {
+            // This happens only after the last restart: first complete the other replicas' writes.
+            let input = if entry(node).cell.writes_promise() {
                 Input::Promised
             } else {
                 Input::Logged
@@ -210,9 +223,9 @@ impl<const N: usize> Breadth<N> {
             into.push((node, input));
             return;
         }
-        let floor = (0..N).map(|node| kept(node).cell.answered).max();
+        let floor = (0..N).map(|node| entry(node).cell.answered).max();
         for node in 0..N {
-            let here = kept(node);
+            let here = entry(node);
             let left = used.campaigns < plan.bounds.campaigns;
             let first = !plan.reductions.candidates || node < usize::from(plan.bounds.campaigns);
             if !plan.reductions.canvass && (here.leads || left && first) {
@@ -248,17 +261,17 @@ impl<const N: usize> Breadth<N> {
                 }
             }
             for other in 0..N {
-                for said in &kept(other).to[node] {
-                    into.push((node, Input::Hear(*said)));
-                    if !plan.reductions.canvass && self.tables.is_canvass(*said) {
-                        into.push((node, Input::HearLate(*said)));
+                for msg in &entry(other).to[node] {
+                    into.push((node, Input::Hear(*msg)));
+                    if !plan.reductions.canvass && self.tables.is_canvass(*msg) {
+                        into.push((node, Input::HearLate(*msg)));
                     }
                 }
             }
         }
     }
 
-    /// Whether a step leads to a state within the bounds.
+    /// Returns whether a step stays within the bounds and is allowed by the reductions.
     fn is_within(
         &self,
         state: &[u32; N],
@@ -286,7 +299,7 @@ impl<const N: usize> Breadth<N> {
             }
         }
         if input == Input::Campaign {
-            // Somebody has to grant the canvass.
+            // A quorum must be able to grant the pre-vote.
             let ballot = after.cell.promised;
             let grants = |other: &u32| self.tables.cells[*other as usize].cell.promised < ballot;
             return state.iter().filter(|other| grants(other)).count() > N / 2;
@@ -306,38 +319,38 @@ impl<const N: usize> Breadth<N> {
         Broken { what, way }
     }
 
-    /// The step from a state to another one.
+    /// Reconstructs the step from state `from` to its successor `to`.
     fn between(&mut self, from: usize, to: usize) -> Move {
         let (state, next) = (self.visited.state(from), self.visited.state(to));
         let used = self.used(&state);
-        let settles = self.tables.plan.settles(used.restarts);
+        let instant_sync = self.tables.plan.instant_sync(used.restarts);
         let mut inputs = Vec::new();
-        self.inputs(&state, used, settles, &mut inputs);
+        self.inputs(&state, used, instant_sync, &mut inputs);
         let mut at = 0;
         while let Some((node, input)) = inputs.get(at).copied() {
             at += 1;
-            match self.tables.step(state[node], input, settles) {
-                Step::Next(cell, _) if self.after(state, node, cell, settles) == next => {
+            match self.tables.step(state[node], input, instant_sync) {
+                Step::Next(cell, _) if self.after(state, node, cell, instant_sync) == next => {
                     return self.named(node, input);
                 }
                 Step::Answers(list) => self.tables.hear_answers(list, &mut inputs),
                 _ => {}
             }
         }
-        unreachable!("a state is a step away from its parent")
+        unreachable!("every state is a successor of its parent")
     }
 
     fn named(&self, node: usize, input: Input) -> Move {
-        let heard = match input {
-            Input::Hear(said) | Input::HearLate(said) => {
-                Some(self.tables.messages[said as usize].clone())
+        let received = match input {
+            Input::Hear(msg) | Input::HearLate(msg) => {
+                Some(self.tables.messages[msg as usize].clone())
             }
             _ => None,
         };
         Move {
-            node: NodeId(u8::try_from(node).expect("few nodes")),
+            node: NodeId(u8::try_from(node).expect("a node index fits in a u8")),
             input,
-            heard,
+            received,
         }
     }
 }

@@ -1,12 +1,12 @@
-//! A cell: one replica of a small world with its disk, and what it said, took and answered so far.
+//! The per-replica part of a global state, called a *cell*.
 //!
-//! The replica is the shipping code. What it does depends on its cell and on what comes in, and on
-//! nothing else; so a step is taken once, and looked up ever after.
+//! The replica runs the production code. Its next state depends only on its cell and its input, so
+//! each step is computed once and then cached.
 //!
-//! **Time stands still.** All spans but that between heartbeats are endless, and every step is taken
-//! at the first instant, but that in which patience ends, which is taken at the last one. So whatever
-//! the replica notes of time has one of two values, nothing has to be left out of its hash, and the
-//! dice, whose ranges have one value, decide nothing. What may end, may end at any moment.
+//! Time does not advance. The heartbeat interval is zero and the other timeouts are infinite. A
+//! step in which a timer expires runs at the maximum time, and every other step runs at time zero.
+//! So each timestamp in the replica has one of two values and can be hashed with the rest, random
+//! timeouts have a single possible value, and any timer can expire at any step.
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
@@ -31,9 +31,9 @@ use xxhash_rust::xxh3::Xxh3Default;
 use super::bounds::{Bounds, Judges, Plan};
 use crate::ledger::{Cast, digest};
 
-/// When everything happens.
+/// The time of an ordinary step.
 const NOW: Now = now(Mono(0));
-/// When patience has ended.
+/// The time of a step in which every timer has expired.
 const LATE: Now = now(Mono(u64::MAX));
 
 const fn now(mono: Mono) -> Now {
@@ -43,38 +43,38 @@ const fn now(mono: Mono) -> Now {
     }
 }
 
-/// What comes in.
+/// The input of one step of a replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Input {
-    /// A message, by its number.
+    /// Delivers the message with this id.
     Hear(u32),
-    /// A message, when patience has ended.
+    /// Delivers the message with this id after the replica's timers have expired.
     HearLate(u32),
-    /// Patience ends.
+    /// Fires the replica's timers.
     Patience,
-    /// Patience ends, and a quorum would have the replica lead: it campaigns.
+    /// Fires the election timer and grants the pre-vote at once, so that the replica campaigns.
     Campaign,
-    /// A client asks for something new.
+    /// Submits a new command.
     Ask,
-    /// A client reads, when all slots below were answered for.
+    /// Submits a read that must see this many slots, because clients have had replies for them.
     Read(u8),
-    /// It is time for a heartbeat.
+    /// Fires the heartbeat timer.
     Beat,
-    /// The promise is durable.
+    /// Makes the pending promise durable.
     Promised,
-    /// The next record is durable.
+    /// Makes the oldest unsynced log record durable.
     LoggedOne,
-    /// All records are durable.
+    /// Makes all log records durable.
     Logged,
-    /// The process dies, and comes back with what is durable.
+    /// Crashes the replica and restarts it from its durable state.
     Restart,
-    /// It dies, and comes back with a log that is damaged.
+    /// Crashes the replica and restarts it with a corrupt log.
     Damage,
-    /// Something that it said changes nothing any more for whom it is for.
+    /// Discards the sent message with this id, which can no longer affect its recipient.
     Forget(u32),
 }
 
-/// How much of what is bounded happened here.
+/// How many of each bounded action have happened.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Used {
     pub(super) campaigns: u8,
@@ -86,7 +86,7 @@ pub(super) struct Used {
 }
 
 impl Used {
-    /// How much happened here and there.
+    /// Returns the field-wise sum.
     pub(super) const fn plus(self, other: Self) -> Self {
         Self {
             campaigns: self.campaigns + other.campaigns,
@@ -99,26 +99,26 @@ impl Used {
     }
 }
 
-/// What is durable, and what is to be.
+/// A replica's durable state and pending writes.
 #[derive(Clone, Hash, Debug, Default)]
 struct Disk {
     promise: Ballot,
     /// The promise that is being written.
     writing: Option<Ballot>,
-    /// The one that comes next.
+    /// The promise to write after that one.
     next: Option<Ballot>,
-    /// Durable records, those of a lower slot first: across slots their order means nothing to who
-    /// reads them, as long as there is no hint of what is chosen among them.
+    /// The durable records, sorted by slot to merge equivalent states. Recovery ignores the order
+    /// across slots, provided that no record holds a commit index.
     records: Vec<Record>,
-    /// The log is damaged, until a snapshot makes up for it.
+    /// Whether the log is corrupt. Saving a snapshot clears the flag.
     damaged: bool,
-    /// Votes that were in a log when it was damaged.
+    /// The accepts that were in the log when it was corrupted.
     lost: Vec<Cast>,
-    /// It is durable in the step that takes it.
+    /// The latest snapshot. It becomes durable in the step that takes it.
     snapshot: Option<Snapshot>,
-    /// Records that are not durable, oldest first.
+    /// The unsynced records, oldest first.
     pending: Vec<Record>,
-    /// How many became durable in this boot.
+    /// The number of records that have become durable since the last restart.
     logged: Lsn,
 }
 
@@ -161,38 +161,38 @@ fn cast(voter: NodeId, record: &Record) -> Option<Cast> {
     }
 }
 
-/// What a step brought about, for others to see.
+/// The externally visible outputs of a step.
 #[derive(Debug, Default)]
 pub(super) struct Outward {
-    /// What was said.
+    /// The messages sent.
     pub(super) sends: Vec<(To, Message)>,
-    /// What was taken for chosen, and was not before: the slot, and a digest of the value.
+    /// The newly committed `(slot, value digest)` pairs.
     pub(super) taken: Vec<(u64, u64)>,
-    /// Reads that were answered: what they see ends here, and may not end before there.
+    /// For each answered read, the number of slots that it saw and the number that it had to see.
     pub(super) reads: Vec<(u64, u64)>,
 }
 
-/// A replica, its disk, and its past as far as others know it.
+/// A replica, its disk, and its externally visible history.
 #[derive(Clone, Hash, Debug)]
 pub(super) struct Cell {
     node: NodeId,
     replica: Replica<KeyValue, Full>,
     disk: Disk,
-    /// The numbers of all that it ever said, in order.
+    /// The ids of the messages that the replica has sent, sorted.
     pub(super) said: Vec<u32>,
-    /// What it ever took for chosen: the slot, and a digest of the value.
+    /// Every `(slot, value digest)` pair that the replica has committed, across restarts.
     pub(super) taken: Vec<(u64, u64)>,
     pub(super) used: Used,
-    /// The highest promise in this boot, durable or not.
+    /// The highest promise since the last restart, durable or not.
     pub(super) promised: Ballot,
-    /// A client was answered for a slot, and all are below.
+    /// One more than the highest slot that the replica has revealed in a reply to a client.
     pub(super) answered: u64,
-    /// By nonce: what a read must see.
+    /// The number of slots that each pending read must see, by nonce.
     floors: BTreeMap<u64, u64>,
 }
 
 impl Cell {
-    /// A replica that starts for the first time.
+    /// Creates the cell of a replica with an empty disk.
     pub(super) fn new(plan: &Plan, node: NodeId) -> Self {
         Self {
             node,
@@ -207,7 +207,7 @@ impl Cell {
         }
     }
 
-    /// 128 bits of everything.
+    /// Returns a 128-bit hash of the whole cell.
     pub(super) fn print(&self) -> u128 {
         let mut hasher = Xxh3Default::new();
         self.hash(&mut hasher);
@@ -222,7 +222,7 @@ impl Cell {
         matches!(self.replica.stand(), Stand::Leading(_))
     }
 
-    /// The round that it canvasses for, if it does; else 0.
+    /// Returns the round of the replica's pre-vote, or 0 if none is running.
     pub(super) fn canvass_round(&self) -> u64 {
         match self.replica.stand() {
             Stand::Canvassing { ballot, .. } => ballot.round,
@@ -230,22 +230,22 @@ impl Cell {
         }
     }
 
-    /// Whether a promise is to be durable.
+    /// Returns whether a promise is being written.
     pub(super) const fn writes_promise(&self) -> bool {
         self.disk.writing.is_some()
     }
 
-    /// How many records are to be durable.
+    /// Returns the number of unsynced records.
     pub(super) const fn pending(&self) -> usize {
         self.disk.pending.len()
     }
 
-    /// The promise that is durable.
+    /// Returns the promise on disk.
     pub(super) const fn durable_promise(&self) -> Ballot {
         self.disk.promise
     }
 
-    /// Votes that are or were durable.
+    /// Returns the durable accepts, including those lost to corruption.
     pub(super) fn casts(&self) -> impl Iterator<Item = Cast> + '_ {
         let voter = self.node;
         let records = self.disk.records.iter();
@@ -254,7 +254,7 @@ impl Cell {
             .chain(self.disk.lost.iter().copied())
     }
 
-    /// Votes that are not durable.
+    /// Returns the unsynced accepts.
     pub(super) fn pending_casts(&self) -> impl Iterator<Item = Cast> + '_ {
         let voter = self.node;
         self.disk
@@ -263,18 +263,18 @@ impl Cell {
             .filter_map(move |record| cast(voter, record))
     }
 
-    /// Does what an input leads to. `heard` is the message that comes, and its sender.
+    /// Applies an input. For a delivery, `received` is the sender and the message.
     pub(super) fn step(
         &mut self,
         plan: &Plan,
         input: Input,
-        heard: Option<(NodeId, &Message)>,
+        received: Option<(NodeId, &Message)>,
         out: &mut Outward,
     ) {
         let mut fx = Effects::default();
         match input {
             Input::Hear(_) | Input::HearLate(_) => {
-                if let Some((from, message)) = heard {
+                if let Some((from, message)) = received {
                     let late = matches!(input, Input::HearLate(_));
                     let now = if late { LATE } else { NOW };
                     self.replica.on_message(now, from, message.clone(), &mut fx);
@@ -304,12 +304,12 @@ impl Cell {
                 self.disk.damaged = true;
                 self.restart(plan, &mut fx);
             }
-            Input::Forget(said) => self.said.retain(|other| *other != said),
+            Input::Forget(msg) => self.said.retain(|other| *other != msg),
         }
         self.settle(fx, out);
     }
 
-    /// A client asks for something new, or reads. The nonce, which nobody else uses.
+    /// Submits a command, or a read if `reads` is set. Returns the request's globally unique nonce.
     fn ask(&mut self, reads: bool, fx: &mut Effects) -> u64 {
         let count = self.used.asks + self.used.reads;
         let nonce = u64::from(self.node.0 + 1) << 8 | u64::from(count);
@@ -325,7 +325,7 @@ impl Cell {
         nonce
     }
 
-    /// Whoever leads gives up first; then a quorum grants the canvass at once, or did so before a death.
+    /// Starts a pre-vote, after stepping down if necessary, and delivers a grant from every peer.
     fn campaign(&mut self, plan: &Plan, fx: &mut Effects) {
         self.replica.on_deadline(LATE, fx);
         if !matches!(self.replica.stand(), Stand::Canvassing { .. }) {
@@ -369,7 +369,7 @@ impl Cell {
     }
 
     fn restart(&mut self, plan: &Plan, fx: &mut Effects) {
-        let told = self.last_words(plan);
+        let catch_up_replies = self.last_words(plan);
         self.used.restarts += 1;
         self.floors.clear();
         let Disk {
@@ -408,10 +408,11 @@ impl Cell {
             snapshot,
             ..Disk::default()
         };
-        fx.sends.extend(told);
+        fx.sends.extend(catch_up_replies);
     }
 
-    /// What it could tell of what is chosen, which may come when it has forgotten that.
+    /// Returns every catch-up reply that the replica could send now. Such a reply can arrive after
+    /// a crash has made the sender forget the chosen values.
     fn last_words(&mut self, plan: &Plan) -> Vec<(To, Message)> {
         let mut fx = Effects::default();
         for peer in self.peers(plan).filter(|_| plan.reductions.answers) {
@@ -429,7 +430,7 @@ impl Cell {
         all.filter(move |peer| *peer != me)
     }
 
-    /// Takes in what a step did, and lets the disk begin what it asks for.
+    /// Records the outputs of a step and starts the writes that it requests.
     fn settle(&mut self, mut fx: Effects, out: &mut Outward) {
         loop {
             self.observe(out);
@@ -449,7 +450,7 @@ impl Cell {
                     Some(_) => self.disk.next = Some(ballot),
                 }
             }
-            // What a log with one of these bugs says at once, though nothing is durable.
+            // The `BeforeFsync` bugs report a write as durable as soon as it is issued.
             let probe = self.replica.probe_mut();
             if recorded && probe.flip(Bug::AcceptedBeforeFsync, false, true) {
                 let lsn = Lsn(self.disk.logged.0 + self.disk.pending.len() as u64);
@@ -546,7 +547,7 @@ fn boot(
     let is_known = |record: &Record| !matches!(record, Record::Vote { .. });
     assert!(
         fx.sends.is_empty() && fx.records.iter().all(is_known) && fx.promise.is_none(),
-        "who comes back says nothing, and writes at most what it knows to be chosen"
+        "a restarting replica must not send, promise or accept"
     );
     replica
 }

@@ -1,7 +1,7 @@
-//! A table from words to words, open addressed: nothing but an array, twice as large when it is half
-//! full.
+//! The hash table that caches transitions.
 
-/// See the module. A key is never `u64::MAX`.
+/// An open-addressing map from `u64` to `u64` that doubles when half full. The key `u64::MAX` is
+/// reserved.
 #[derive(Debug)]
 pub(super) struct Index {
     slots: Vec<(u64, u64)>,
@@ -11,7 +11,7 @@ pub(super) struct Index {
 const FREE: u64 = u64::MAX;
 
 impl Index {
-    /// An empty table.
+    /// Creates an empty table.
     pub(super) fn new() -> Self {
         Self {
             slots: vec![(FREE, 0); 1 << 16],
@@ -19,18 +19,18 @@ impl Index {
         }
     }
 
-    /// How many bytes it takes.
+    /// Returns the allocated size in bytes.
     pub(super) fn bytes(&self) -> u64 {
         16 * self.slots.len() as u64
     }
 
-    /// What is kept under a key.
+    /// Returns the value of `key`.
     pub(super) fn get(&self, key: u64) -> Option<u64> {
         let (found, value) = self.slots[self.place(key)];
         (found == key).then_some(value)
     }
 
-    /// Keeps something under a key that nothing is kept under.
+    /// Inserts `key`, which must not be present.
     pub(super) fn insert(&mut self, key: u64, value: u64) {
         if 2 * self.count >= self.slots.len() {
             let larger = vec![(FREE, 0); 2 * self.slots.len()];
@@ -56,7 +56,7 @@ impl Index {
     }
 }
 
-/// Spreads every bit of a word over all.
+/// Hashes a word so that every input bit affects every output bit.
 pub(super) const fn mix(word: u64) -> u64 {
     let word = (word ^ word >> 32).wrapping_mul(0x9E37_79B9_7F4A_7C15);
     let word = (word ^ word >> 29).wrapping_mul(0xBF58_476D_1CE4_E5B9);

@@ -1,42 +1,54 @@
-//! Small worlds, exhaustively: every state that a few typed replicas can get into, within bounds.
+//! A bounded model checker: visits every state that a few replicas can reach in a small *world*.
 //!
-//! The replicas are the shipping code. A state is judged when it is first visited, as in
-//! [`search`](crate::search), and a read whenever it is answered. The search is breadth first, so
-//! what breaks is told by a shortest way. It says how many states there are, and that it ended or
-//! where it was cut.
+//! The replicas run the production code. Each state is checked when it is first visited, with the
+//! same checks as in [`search`](mod@crate::search), and each read is checked when it is answered.
+//! The search is breadth first, so a counterexample is a shortest one. The result gives the number
+//! of states, and whether the search was exhaustive.
 //!
-//! **What can happen**, at any time and in any order: a message comes; a replica's patience ends, and
-//! it campaigns or gives up; a client asks a leader for something new, or for a read; a leader sends a
-//! heartbeat; a promise, the next record or all records become durable; a replica dies and comes back
-//! with what is durable. [`Bounds`](bounds::Bounds) says how often, but for messages: what was said
-//! once can come at any time from then on, any number of times, or never. So loss, copies, delay,
-//! reordering, partitions of every kind and messages to a former life have no bound, and what is sent
-//! again needs no message of its own.
+//! # Transitions
 //!
-//! **What a state is**: of each replica a [cell](cell), which is its state with its disk and what it
-//! ever said and took for chosen. There are thousands of cells where there are millions of states, so
-//! the engine runs once for each cell and input; all other steps are looked up. A cell is known by 128
-//! bits of its hash, which the roles derive: a new field is in it. Two different cells with equal
-//! prints would be one; among a million of them that has a chance of one in 10^26. A state is the
-//! numbers of its cells, and is compared as such.
+//! These can happen at any time and in any order:
 //!
-//! **What is abstracted.** Time: what may end has ended, or has not, at each step anew, whatever was
-//! before; safety may not rest on it. Canvasses are never refused for a leader that was heard of
-//! lately. Accepts and prepares are not sent again; what they would say anew a heartbeat says. A
-//! request for what is chosen goes to another peer when patience ends. Of what is not durable a death
-//! leaves nothing: what it left could as well have become durable before, and be said late. Bytes,
-//! files, clocks and batches are not here; `synod` has them.
+//! - A message is delivered.
+//! - A replica's election timer fires, and the replica campaigns or steps down.
+//! - A client sends a command or a read to a leader.
+//! - A leader sends a heartbeat.
+//! - A promise, the next log record or all log records become durable.
+//! - A replica crashes and restarts from its durable state.
 //!
-//! **What is not told apart**, and why that loses nothing, is said of each of the
-//! [`Reductions`](bounds::Reductions). They are right for code that is right: one may hide a planted
-//! bug, which is then found without it. A test holds what can be taken for chosen with all of them
-//! against what can without.
+//! [`Bounds`](bounds::Bounds) limits campaigns, requests, heartbeats and restarts. A sent message
+//! can be delivered at any later time, any number of times, or never. So loss, duplication, delay,
+//! reordering, partitions and messages from before a restart are unbounded, and retransmissions
+//! need no modelling.
 //!
-//! - [`bounds`]: how small a world is, the documented ones, the judges, the reductions.
-//! - `cell`, `tables`: one replica with its past; all of them, and their steps.
-//! - `judge`: what is held against each new state, and each answer to a read.
-//! - `breadth`: the search.
-//! - [`way`]: a way to what broke, to be read and to be taken again.
+//! # States
+//!
+//! A global state has one *cell* per replica: the replica, its disk, every message that it has
+//! sent, and every value that it has committed. Millions of states share a few thousand cells, so
+//! the engine runs once per cell and input, and all other transitions are table lookups. A global
+//! state is stored and compared as an array of cell ids.
+//!
+//! A cell is identified by a 128-bit hash. The engine's roles derive `Hash`, so a new field is
+//! included automatically. Among a million cells, a collision has a probability of about 10^-26.
+//!
+//! # Abstractions
+//!
+//! - Any timer may or may not have expired at each step, independently of earlier steps. Safety
+//!   must not depend on time.
+//! - A pre-vote is never refused because of recent contact with a leader.
+//! - Proposals and prepares are not retransmitted. A heartbeat carries whatever new information a
+//!   retransmission would.
+//! - A catch-up request moves to another peer when the timer fires.
+//! - A crash loses all unsynced writes. A write that survived is equivalent to one that became
+//!   durable earlier and whose acknowledgement was delayed.
+//! - Encoding, files, clocks and batching are left to the simulator.
+//!
+//! # Reductions
+//!
+//! Each field of [`Reductions`](bounds::Reductions) explains which states it merges and why that is
+//! sound. The arguments assume a correct engine: a reduction may hide an injected bug, which is
+//! then found with that reduction disabled. A test checks that disabling any one reduction does not
+//! change the reachable combinations of committed values.
 
 pub mod bounds;
 mod breadth;
@@ -56,16 +68,16 @@ pub use tables::Said;
 use bounds::Plan;
 use breadth::Breadth;
 
-/// Visits every state of a small world, or as many as it may: `goes_on` is asked now and then.
-pub fn search(plan: Plan, goes_on: &mut dyn FnMut(&Counts) -> bool) -> (End, Counts) {
+/// Searches the world of `plan`. Calls `keep_going` periodically, and stops if it returns `false`.
+pub fn search(plan: Plan, keep_going: &mut dyn FnMut(&Counts) -> bool) -> (End, Counts) {
     if plan.bounds.nodes == 3 {
-        Breadth::<3>::new(plan).run(goes_on)
+        Breadth::<3>::new(plan).run(keep_going)
     } else {
-        Breadth::<5>::new(plan).run(goes_on)
+        Breadth::<5>::new(plan).run(keep_going)
     }
 }
 
-/// What replicas can take for chosen, all at one time, in a world of three.
+/// Returns every reachable combination of committed values in a world of three replicas.
 #[must_use]
 pub fn taken(plan: Plan) -> BTreeSet<Taken> {
     let mut search = Breadth::<3>::new(plan);

@@ -1,7 +1,6 @@
-//! All cells and messages that there are, by number, and all steps that were ever taken.
+//! Interns cells, messages and step outputs as integer ids, and caches transitions.
 //!
-//! The engine runs once for each cell and input. Everything after that is numbers: a state of a world
-//! is the number of each replica's cell, and nothing else.
+//! The engine runs once per cell and input. The rest of the search works on ids only.
 
 use std::collections::BTreeMap;
 use std::hash::Hash;
@@ -17,32 +16,33 @@ use super::cell::{Cell, Input, Outward, Used};
 use super::index::Index;
 use crate::broken::judged;
 
-/// Something that was said; it can come at any time from then on, and any number of times.
+/// A sent message. It can be delivered at any later time, any number of times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Said {
-    /// By whom.
+    /// The sender.
     pub from: NodeId,
-    /// To whom; none: to everybody.
+    /// The recipient, or `None` for a broadcast.
     pub to: Option<NodeId>,
-    /// What.
+    /// The message.
     pub message: Arc<Message>,
 }
 
-/// A cell, and what is looked at often.
+/// A cell, with cached values that the search reads often.
 #[derive(Debug)]
 pub(super) struct Kept {
     pub(super) cell: Cell,
     pub(super) used: Used,
     pub(super) leads: bool,
-    /// Something is to be durable.
+    /// Whether a write is pending.
     pub(super) pends: bool,
-    /// By addressee: what it said.
+    /// The ids of the sent messages, indexed by recipient.
     pub(super) to: Vec<Vec<u32>>,
-    /// By addressee: what of it may be forgotten.
+    /// The subset of `to` that may become obsolete.
     spends: Vec<Vec<u32>>,
 }
 
-/// What a step did that others can see: what was said for the first time, by number, and the like.
+/// The interned outputs of a step: the ids of newly sent messages, and the commits and reads as in
+/// [`Outward`]. Id 0 is the empty set of outputs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Deeds {
     pub(super) said: Vec<u32>,
@@ -50,20 +50,20 @@ pub(super) struct Deeds {
     pub(super) reads: Vec<(u64, u64)>,
 }
 
-/// What a step comes to.
+/// The result of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Step {
     /// Nothing changes.
     Idle,
-    /// Another cell, having done the deeds of that number.
+    /// The replica moves to a new cell. Holds the ids of that cell and of the step's [`Deeds`].
     Next(u32, u32),
-    /// Nothing changes here, and these messages, by the number of the list, answer the one that came.
+    /// The cell is unchanged, but the replica replies. Holds an index into [`Tables::answers`].
     Answers(u32),
-    /// Something broke, which is told under that number.
+    /// The engine panicked. Holds an index into [`Tables::broken`].
     Broken(u32),
 }
 
-/// Inputs are numbered: those without a message are above all messages.
+/// The limit on message ids. An encoded input has its kind in the bits above the id.
 const MESSAGES_MAX: u32 = 1 << 24;
 
 fn code(input: Input) -> u32 {
@@ -84,24 +84,24 @@ fn code(input: Input) -> u32 {
     }
 }
 
-/// What a cell takes, in bytes, roughly.
+/// The approximate size of a cell in bytes.
 const CELL_BYTES: u64 = 3072;
-const SETTLES: u32 = 1 << 31;
+const INSTANT_SYNC: u32 = 1 << 31;
 const IDLE: u64 = u64::MAX;
 const BROKEN: u64 = (u32::MAX - 1) as u64;
 const ANSWERS: u64 = (u32::MAX - 2) as u64;
 
-/// What becomes of something that was said.
+/// How the model treats a sent message.
 enum Fate {
-    /// Nobody hears it.
+    /// The message is omitted.
     LeftOut,
-    /// It is told at once, or not at all.
+    /// The message is delivered in the next step or never.
     Answer,
-    /// It may come at any time.
+    /// The message is stored, and can be delivered at any time.
     Kept,
 }
 
-/// See the module.
+/// The interning tables and the transition cache of one search.
 #[derive(Debug)]
 pub(super) struct Tables {
     pub(super) plan: Plan,
@@ -109,12 +109,12 @@ pub(super) struct Tables {
     by_print: BTreeMap<u128, u32>,
     pub(super) messages: Vec<Said>,
     by_message: BTreeMap<u128, u32>,
-    pub(super) deeds: Vec<Deeds>,
-    by_deeds: BTreeMap<u128, u32>,
+    pub(super) outputs: Vec<Deeds>,
+    output_ids: BTreeMap<u128, u32>,
     pub(super) broken: Vec<String>,
     pub(super) answers: Vec<Vec<u32>>,
     steps: Index,
-    /// How often the engine ran.
+    /// The number of times the engine has run.
     pub(super) taken: u64,
 }
 
@@ -125,7 +125,7 @@ fn print(what: &impl Hash) -> u128 {
 }
 
 impl Tables {
-    /// No cells yet.
+    /// Creates empty tables.
     pub(super) fn new(plan: Plan) -> Self {
         let mut tables = Self {
             plan,
@@ -133,56 +133,56 @@ impl Tables {
             by_print: BTreeMap::new(),
             messages: Vec::new(),
             by_message: BTreeMap::new(),
-            deeds: Vec::new(),
-            by_deeds: BTreeMap::new(),
+            outputs: Vec::new(),
+            output_ids: BTreeMap::new(),
             broken: Vec::new(),
             answers: Vec::new(),
             steps: Index::new(),
             taken: 0,
         };
-        assert_eq!(tables.deeds_number(Deeds::default()), 0);
+        assert_eq!(tables.intern_outputs(Deeds::default()), 0);
         tables
     }
 
-    /// The number of the cell of a replica that starts for the first time.
+    /// Returns the id of `node`'s initial cell.
     pub(super) fn first(&mut self, node: NodeId) -> u32 {
         let cell = Cell::new(&self.plan, node);
         self.cell_number(cell)
     }
 
-    /// Takes a step, or looks it up. When it `settles`, all that is written meanwhile becomes durable
-    /// in it.
-    pub(super) fn step(&mut self, at: u32, input: Input, settles: bool) -> Step {
-        let input_code = code(input) | if settles { SETTLES } else { 0 };
+    /// Returns the result of `input` on cell `at`, running the engine on a cache miss. If
+    /// `instant_sync` is set, all writes become durable within the step.
+    pub(super) fn step(&mut self, at: u32, input: Input, instant_sync: bool) -> Step {
+        let input_code = code(input) | if instant_sync { INSTANT_SYNC } else { 0 };
         let key = u64::from(at) << 32 | u64::from(input_code);
         let value = match self.steps.get(key) {
             Some(value) => value,
             None => {
-                let value = self.take(at, input, settles);
+                let value = self.take(at, input, instant_sync);
                 self.steps.insert(key, value);
                 value
             }
         };
-        let (next, deeds) = ((value >> 32) as u32, value as u32);
+        let (next, outputs) = ((value >> 32) as u32, value as u32);
         match (value, u64::from(next)) {
             (IDLE, _) => Step::Idle,
-            (_, BROKEN) => Step::Broken(deeds),
-            (_, ANSWERS) => Step::Answers(deeds),
-            _ => Step::Next(next, deeds),
+            (_, BROKEN) => Step::Broken(outputs),
+            (_, ANSWERS) => Step::Answers(outputs),
+            _ => Step::Next(next, outputs),
         }
     }
 
-    /// Memory in bytes, roughly.
+    /// Returns the approximate memory use in bytes.
     pub(super) fn bytes(&self) -> u64 {
         self.steps.bytes() + self.cells.len() as u64 * CELL_BYTES
     }
 
-    /// Whether these deeds hold the answer to a read.
-    pub(super) fn answers_reads(&self, deeds: u32) -> bool {
-        !self.deeds[deeds as usize].reads.is_empty()
+    /// Returns whether the outputs with this id include the reply to a read.
+    pub(super) fn answers_reads(&self, outputs: u32) -> bool {
+        !self.outputs[outputs as usize].reads.is_empty()
     }
 
-    /// Adds that the answers of a list are heard by those whom they are for.
+    /// Appends a delivery to `into` for each reply in the list with this id.
     pub(super) fn hear_answers(&self, list: u32, into: &mut Vec<(usize, Input)>) {
         for answer in &self.answers[list as usize] {
             if let Some(to) = self.messages[*answer as usize].to {
@@ -191,60 +191,61 @@ impl Tables {
         }
     }
 
-    /// What is left of who said something when the addressee is in this cell.
-    pub(super) fn unspent(&mut self, mut sayer: u32, hearer: u32, settles: bool) -> u32 {
-        let to = usize::from(self.cells[hearer as usize].cell.node().0);
-        for said in self.cells[sayer as usize].spends[to].clone() {
-            if self.step(hearer, Input::Hear(said), settles) == Step::Idle
-                && let Step::Next(next, _) = self.step(sayer, Input::Forget(said), false)
+    /// Returns the cell `sender` without the messages that no longer affect the cell `recipient`.
+    pub(super) fn unspent(&mut self, mut sender: u32, recipient: u32, instant_sync: bool) -> u32 {
+        let to = usize::from(self.cells[recipient as usize].cell.node().0);
+        for msg in self.cells[sender as usize].spends[to].clone() {
+            if self.step(recipient, Input::Hear(msg), instant_sync) == Step::Idle
+                && let Step::Next(next, _) = self.step(sender, Input::Forget(msg), false)
             {
-                sayer = next;
+                sender = next;
             }
         }
-        sayer
+        sender
     }
 
-    fn can_be_spent(&self, said: u32) -> bool {
+    fn can_be_spent(&self, msg: u32) -> bool {
         let hints = |below: Slot| below > Slot(0) && self.plan.bounds.restarts > 0;
-        match &*self.messages[said as usize].message {
+        match &*self.messages[msg as usize].message {
             Message::Accepted { .. } => true,
             Message::Promise { chosen_below, .. } => !hints(*chosen_below),
             _ => false,
         }
     }
 
-    /// Whether a message was said, or answers one that was, by who is in these cells.
-    pub(super) fn was_said(&mut self, cells: &[u32], message: u32, settles: bool) -> bool {
-        let said = self.messages[message as usize].clone();
-        let by = cells[usize::from(said.from.0)];
+    /// Returns whether a message can be delivered in the state `cells`: either it was sent, or it
+    /// is an instant reply to a message that was sent.
+    pub(super) fn was_said(&mut self, cells: &[u32], message: u32, instant_sync: bool) -> bool {
+        let msg = self.messages[message as usize].clone();
+        let by = cells[usize::from(msg.from.0)];
         if self.cells[by as usize].cell.said.contains(&message) {
             return true;
         }
-        let Some(to) = said.to else {
+        let Some(to) = msg.to else {
             return false;
         };
         let asked = cells[usize::from(to.0)];
-        let asked = self.cells[asked as usize].to[usize::from(said.from.0)].clone();
+        let asked = self.cells[asked as usize].to[usize::from(msg.from.0)].clone();
         asked.into_iter().any(
-            |question| match self.step(by, Input::Hear(question), settles) {
+            |question| match self.step(by, Input::Hear(question), instant_sync) {
                 Step::Answers(list) => self.answers[list as usize].contains(&message),
                 _ => false,
             },
         )
     }
 
-    /// Whether a message is a canvass.
-    pub(super) fn is_canvass(&self, said: u32) -> bool {
+    /// Returns whether a message is a pre-vote request.
+    pub(super) fn is_canvass(&self, msg: u32) -> bool {
         matches!(
-            &*self.messages[said as usize].message,
+            &*self.messages[msg as usize].message,
             Message::Canvass { .. }
         )
     }
 
-    fn take(&mut self, at: u32, input: Input, settles: bool) -> u64 {
+    fn take(&mut self, at: u32, input: Input, instant_sync: bool) -> u64 {
         self.taken += 1;
         let plan = self.plan;
-        let heard = match input {
+        let received = match input {
             Input::Hear(message) | Input::HearLate(message) => {
                 Some(self.messages[message as usize].clone())
             }
@@ -253,9 +254,9 @@ impl Tables {
         let mut cell = self.cells[at as usize].cell.clone();
         let mut out = Outward::default();
         let done = judged(|| {
-            let heard = heard.as_ref().map(|said| (said.from, &*said.message));
-            cell.step(&plan, input, heard, &mut out);
-            while settles && (cell.writes_promise() || cell.pending() > 0) {
+            let received = received.as_ref().map(|msg| (msg.from, &*msg.message));
+            cell.step(&plan, input, received, &mut out);
+            while instant_sync && (cell.writes_promise() || cell.pending() > 0) {
                 let next = if cell.writes_promise() {
                     Input::Promised
                 } else {
@@ -269,14 +270,14 @@ impl Tables {
             self.broken.push(what);
             return BROKEN << 32 | (self.broken.len() as u64 - 1);
         }
-        let mut deeds = Deeds {
+        let mut outputs = Deeds {
             said: Vec::new(),
             taken: out.taken,
             reads: out.reads,
         };
         let from = cell.node();
         let mut answers = Vec::new();
-        let mut told: Vec<Said> = Vec::new();
+        let mut sent: Vec<Said> = Vec::new();
         for (to, message) in out.sends {
             let to = match to {
                 To::One(to) => Some(to),
@@ -284,7 +285,7 @@ impl Tables {
             };
             if self.plan.reductions.answers {
                 shorter(&message, |message| {
-                    told.push(Said {
+                    sent.push(Said {
                         from,
                         to,
                         message: Arc::new(message),
@@ -292,30 +293,30 @@ impl Tables {
                 });
             }
             let message = Arc::new(message);
-            told.push(Said { from, to, message });
+            sent.push(Said { from, to, message });
         }
-        let dies = matches!(input, Input::Restart | Input::Damage);
-        for said in told {
-            let fate = match &*said.message {
-                // It said so before it died.
-                Message::CatchUpReply { .. } if dies => Fate::Kept,
-                _ => self.fate(&cell, &said),
+        let crashes = matches!(input, Input::Restart | Input::Damage);
+        for msg in sent {
+            let fate = match &*msg.message {
+                // The replica could have sent this reply before it crashed.
+                Message::CatchUpReply { .. } if crashes => Fate::Kept,
+                _ => self.fate(&cell, &msg),
             };
             match fate {
                 Fate::LeftOut => {}
-                Fate::Answer => answers.push(self.message_number(said)),
+                Fate::Answer => answers.push(self.message_number(msg)),
                 Fate::Kept => {
-                    let said = self.message_number(said);
-                    if let Err(place) = cell.said.binary_search(&said) {
-                        cell.said.insert(place, said);
-                        deeds.said.push(said);
+                    let msg = self.message_number(msg);
+                    if let Err(place) = cell.said.binary_search(&msg) {
+                        cell.said.insert(place, msg);
+                        outputs.said.push(msg);
                     }
                 }
             }
         }
         let next = self.cell_number(cell);
         if next != at {
-            return u64::from(next) << 32 | u64::from(self.deeds_number(deeds));
+            return u64::from(next) << 32 | u64::from(self.intern_outputs(outputs));
         }
         if answers.is_empty() {
             return IDLE;
@@ -324,21 +325,21 @@ impl Tables {
         ANSWERS << 32 | (self.answers.len() as u64 - 1)
     }
 
-    /// What becomes of something that was said.
-    fn fate(&self, cell: &Cell, said: &Said) -> Fate {
+    /// Decides how to treat a message under the enabled reductions.
+    fn fate(&self, cell: &Cell, msg: &Said) -> Fate {
         let Plan {
             bounds, reductions, ..
         } = self.plan;
-        let left_out = match &*said.message {
+        let left_out = match &*msg.message {
             Message::Canvass { .. } | Message::CanvassReply { .. } => reductions.canvass,
             Message::Resign { .. } => reductions.idle,
             Message::HeartbeatReply { .. } => reductions.idle && bounds.reads == 0,
             Message::Promise { ballot, from, .. } if reductions.answers => {
                 let again = |other: &u32| {
                     let other = &self.messages[*other as usize];
-                    other.to == said.to
-                        && matches!(&*other.message, Message::Promise { ballot: told, from: page, .. }
-                            if (told, page) == (ballot, from))
+                    other.to == msg.to
+                        && matches!(&*other.message, Message::Promise { ballot: earlier, from: page, .. }
+                            if (earlier, page) == (ballot, from))
                 };
                 cell.said.iter().any(again)
             }
@@ -356,16 +357,16 @@ impl Tables {
         if found == next {
             let nodes = self.plan.bounds.nodes;
             let to = |node: u8| {
-                let for_it = |said: &u32| {
-                    let said = &self.messages[*said as usize];
-                    said.to.is_none_or(|to| to.0 == node) && cell.node().0 != node
+                let for_it = |msg: &u32| {
+                    let msg = &self.messages[*msg as usize];
+                    msg.to.is_none_or(|to| to.0 == node) && cell.node().0 != node
                 };
                 cell.said.iter().copied().filter(for_it).collect()
             };
             let to: Vec<Vec<u32>> = (0..nodes).map(to).collect();
-            let spends = to.iter().map(|said| {
-                let said = said.iter().copied();
-                said.filter(|said| self.can_be_spent(*said)).collect()
+            let spends = to.iter().map(|msg| {
+                let msg = msg.iter().copied();
+                msg.filter(|msg| self.can_be_spent(*msg)).collect()
             });
             let spends = spends.collect();
             self.cells.push(Kept {
@@ -380,28 +381,29 @@ impl Tables {
         found
     }
 
-    /// The number of something that is said.
-    pub(super) fn message_number(&mut self, said: Said) -> u32 {
+    /// Returns the id of a message, interning it if it is new.
+    pub(super) fn message_number(&mut self, msg: Said) -> u32 {
         let next = number(self.messages.len());
-        assert!(next < MESSAGES_MAX, "a small world has fewer messages");
-        let found = *self.by_message.entry(print(&said)).or_insert(next);
+        assert!(next < MESSAGES_MAX, "too many distinct messages");
+        let found = *self.by_message.entry(print(&msg)).or_insert(next);
         if found == next {
-            self.messages.push(said);
+            self.messages.push(msg);
         }
         found
     }
 
-    fn deeds_number(&mut self, deeds: Deeds) -> u32 {
-        let next = number(self.deeds.len());
-        let found = *self.by_deeds.entry(print(&deeds)).or_insert(next);
+    fn intern_outputs(&mut self, outputs: Deeds) -> u32 {
+        let next = number(self.outputs.len());
+        let found = *self.output_ids.entry(print(&outputs)).or_insert(next);
         if found == next {
-            self.deeds.push(deeds);
+            self.outputs.push(outputs);
         }
         found
     }
 }
 
-/// What could have been answered before, when less was chosen.
+/// Calls `each` with every proper prefix of a catch-up reply: the replies that the sender could
+/// have sent when fewer slots were chosen.
 fn shorter(message: &Message, mut each: impl FnMut(Message)) {
     if let Message::CatchUpReply { from, values, .. } = message {
         for count in 1..values.len() {
@@ -415,7 +417,7 @@ fn shorter(message: &Message, mut each: impl FnMut(Message)) {
 }
 
 fn number(count: usize) -> u32 {
-    u32::try_from(count).expect("fewer than four billion are kept")
+    u32::try_from(count).expect("an id fits in a u32")
 }
 
 #[cfg(test)]
@@ -423,15 +425,15 @@ mod tests {
     use super::super::bounds::{Bounds, Judges, Reductions};
     use super::*;
 
-    /// Takes a step, in which all that is written becomes durable.
-    fn goes(tables: &mut Tables, cells: &mut [u32], node: usize, input: Input) {
+    /// Takes a step in which all writes become durable.
+    fn step(tables: &mut Tables, cells: &mut [u32], node: usize, input: Input) {
         if let Step::Next(next, _) = tables.step(cells[node], input, true) {
             cells[node] = next;
         }
     }
 
     #[test]
-    fn who_dies_has_told_what_is_chosen() {
+    fn crash_leaves_catch_up_replies_in_flight() {
         let mut tables = Tables::new(Plan {
             bounds: Bounds {
                 restarts: 1,
@@ -444,24 +446,24 @@ mod tests {
         });
         let mut cells = [0, 1, 2].map(|node| tables.first(NodeId(node)));
         for input in [Input::Campaign, Input::Ask] {
-            goes(&mut tables, &mut cells, 0, input);
+            step(&mut tables, &mut cells, 0, input);
             for (from, to) in [(0, 1), (1, 0)] {
-                for said in tables.cells[cells[from] as usize].to[to].clone() {
-                    goes(&mut tables, &mut cells, to, Input::Hear(said));
+                for msg in tables.cells[cells[from] as usize].to[to].clone() {
+                    step(&mut tables, &mut cells, to, Input::Hear(msg));
                 }
             }
         }
         assert_eq!(tables.cells[cells[0] as usize].cell.taken.len(), 1);
-        let tells = |tables: &Tables, cell: u32| {
-            let said = tables.cells[cell as usize].to[2].iter();
-            said.filter(|said| {
-                let message = &*tables.messages[**said as usize].message;
+        let catch_up_replies = |tables: &Tables, cell: u32| {
+            let msg = tables.cells[cell as usize].to[2].iter();
+            msg.filter(|msg| {
+                let message = &*tables.messages[**msg as usize].message;
                 matches!(message, Message::CatchUpReply { values, .. } if values.len() == 1)
             })
             .count()
         };
-        assert_eq!(tells(&tables, cells[0]), 0);
-        goes(&mut tables, &mut cells, 0, Input::Restart);
-        assert_eq!(tells(&tables, cells[0]), 1);
+        assert_eq!(catch_up_replies(&tables, cells[0]), 0);
+        step(&mut tables, &mut cells, 0, Input::Restart);
+        assert_eq!(catch_up_replies(&tables, cells[0]), 1);
     }
 }

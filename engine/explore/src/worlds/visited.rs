@@ -1,15 +1,15 @@
-//! The states that were visited, in the order in which they were, each with the one before it.
+//! The set of visited states, which is also the queue of the breadth-first search.
 
 use super::index::mix;
 
-/// See the module. A state takes `4 * N + 4` bytes, and from five to eleven in the index.
+/// The visited states in visiting order, each with its parent. A state takes `4 * N + 4` bytes,
+/// plus 5 to 11 bytes in the hash index.
 #[derive(Debug)]
 pub(super) struct Visited<const N: usize> {
-    /// By number, in chunks: the cells of a state, by node, and the state that it was reached from
-    /// first.
+    /// Each state's cell ids and the index of its parent, in chunks of [`CHUNK`] states.
     chunks: Vec<Vec<([u32; N], u32)>>,
     length: usize,
-    /// By hash: the numbers of states.
+    /// An open-addressing hash table of state indices.
     slots: Vec<u32>,
 }
 
@@ -29,7 +29,7 @@ impl<const N: usize> Visited<N> {
         self.length
     }
 
-    /// How many bytes it takes.
+    /// Returns the allocated size in bytes.
     pub(super) const fn bytes(&self) -> u64 {
         (self.chunks.len() * CHUNK * (4 * N + 4) + self.slots.len() * 4) as u64
     }
@@ -38,12 +38,12 @@ impl<const N: usize> Visited<N> {
         self.chunks[at / CHUNK][at % CHUNK].0
     }
 
-    /// The number of the state that this one was reached from first.
+    /// Returns the index of the state from which state `at` was first reached.
     pub(super) fn parent(&self, at: usize) -> usize {
         self.chunks[at / CHUNK][at % CHUNK].1 as usize
     }
 
-    /// Keeps a state, unless it was visited. Whether it was new.
+    /// Adds a state unless it is present. Returns whether the state was new.
     pub(super) fn insert(&mut self, state: [u32; N], parent: usize) -> bool {
         let number = |count: usize| u32::try_from(count).expect("fewer than four billion states");
         if 4 * self.length >= 3 * self.slots.len() {

@@ -1,4 +1,4 @@
-//! A way through a small world, to be read, and to be taken again.
+//! Displays and replays a counterexample.
 
 use std::fmt;
 
@@ -9,48 +9,47 @@ use super::cell::{Input, Used};
 use super::judge::judge;
 use super::tables::{Said, Step, Tables};
 
-/// What a replica did on a way.
+/// One step of a counterexample.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Move {
-    /// The replica.
+    /// The replica that takes the step.
     pub node: NodeId,
-    /// What came in.
+    /// The replica's input.
     pub input: Input,
-    /// The message that came, if one did.
-    pub heard: Option<Said>,
+    /// The delivered message, if the input is a delivery.
+    pub received: Option<Said>,
 }
 
 impl fmt::Display for Move {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let node = self.node;
-        if let Some(Said { from, message, .. }) = &self.heard {
+        if let Some(Said { from, message, .. }) = &self.received {
             let late = match self.input {
-                Input::HearLate(_) => ", out of patience,",
+                Input::HearLate(_) => ", after its timeout,",
                 _ => "",
             };
-            return write!(f, "{node}{late} hears from {from} {message:?}");
+            return write!(f, "{node}{late} receives from {from}: {message:?}");
         }
         match self.input {
-            Input::Patience => write!(f, "{node}'s patience ends"),
-            Input::Campaign => write!(f, "{node}'s patience ends, and it campaigns"),
-            Input::Ask => write!(f, "{node} is asked for something new"),
-            Input::Read(below) => write!(f, "{node} is asked for a read of all below {below}"),
+            Input::Patience => write!(f, "{node}'s timer fires"),
+            Input::Campaign => write!(f, "{node} times out and campaigns"),
+            Input::Ask => write!(f, "{node} receives a command"),
+            Input::Read(below) => write!(f, "{node} receives a read that must see {below} slots"),
             Input::Beat => write!(f, "{node} sends a heartbeat"),
-            Input::Promised => write!(f, "{node}'s promise is durable"),
-            Input::LoggedOne => write!(f, "a record of {node} is durable"),
-            Input::Logged => write!(f, "{node}'s log is durable"),
-            Input::Restart => write!(f, "{node} dies and comes back"),
-            Input::Damage => write!(f, "{node} dies and comes back with a damaged log"),
+            Input::Promised => write!(f, "{node} persists its promise"),
+            Input::LoggedOne => write!(f, "{node} persists one log record"),
+            Input::Logged => write!(f, "{node} persists its log"),
+            Input::Restart => write!(f, "{node} crashes and restarts"),
+            Input::Damage => write!(f, "{node} crashes and restarts with a corrupt log"),
             Input::Hear(_) | Input::HearLate(_) | Input::Forget(_) => write!(f, "{:?}", self.input),
         }
     }
 }
 
-/// Takes a way again, in a world of its own in which nothing is forgotten. What broke, if anything
-/// did; each message that comes must have been said.
+/// Replays a trace in a fresh world that discards no messages. Returns the violation, if any.
 ///
 /// # Errors
-/// The move that is not possible, counted from 0.
+/// The zero-based index of the first impossible step, such as the delivery of an unsent message.
 pub fn replay(plan: &Plan, way: &[Move]) -> Result<Option<String>, usize> {
     let mut tables = Tables::new(*plan);
     let nodes = (0..plan.bounds.nodes).map(NodeId);
@@ -58,12 +57,12 @@ pub fn replay(plan: &Plan, way: &[Move]) -> Result<Option<String>, usize> {
     for (at, step) in way.iter().enumerate() {
         let used = cells.iter().map(|cell| tables.cells[*cell as usize].used);
         let used = used.fold(Used::default(), Used::plus);
-        let settles = plan.settles(used.restarts);
+        let instant_sync = plan.instant_sync(used.restarts);
         let node = usize::from(step.node.0);
-        let input = match (&step.heard, step.input) {
-            (Some(said), input) => {
-                let number = tables.message_number(said.clone());
-                if !tables.was_said(&cells, number, settles) {
+        let input = match (&step.received, step.input) {
+            (Some(msg), input) => {
+                let number = tables.message_number(msg.clone());
+                if !tables.was_said(&cells, number, instant_sync) {
                     return Err(at);
                 }
                 match input {
@@ -73,12 +72,12 @@ pub fn replay(plan: &Plan, way: &[Move]) -> Result<Option<String>, usize> {
             }
             (None, input) => input,
         };
-        match tables.step(cells[node], input, settles) {
-            Step::Broken(told) => return Ok(Some(tables.broken[told as usize].clone())),
+        match tables.step(cells[node], input, instant_sync) {
+            Step::Broken(violation) => return Ok(Some(tables.broken[violation as usize].clone())),
             Step::Idle | Step::Answers(_) => return Err(at),
-            Step::Next(next, deeds) => {
+            Step::Next(next, outputs) => {
                 cells[node] = next;
-                if let Err(what) = judge(&tables, &cells, node, deeds) {
+                if let Err(what) = judge(&tables, &cells, node, outputs) {
                     return Ok(Some(what));
                 }
             }
