@@ -1,5 +1,5 @@
-//! How fast three replicas agree, and at what: `cargo bench --package synod-bench`.
-//! To see where the time goes: `-- --profile-time 20 bytes` under a profiler.
+//! Measures the commit throughput of three replicas: `cargo bench --package synod-bench`.
+//! To profile, append `-- --profile-time 20 bytes` and run under a profiler.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use synod_bench::{Workload, bytes, typed};
 
-/// What ships allocates with this one.
+/// The allocator that the release binary uses.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

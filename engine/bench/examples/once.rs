@@ -1,8 +1,8 @@
-//! One measurement, once, for a profiler: `once typed|bytes many|one`.
+//! Runs one benchmark once, for profiling. Usage: `once typed|bytes many|one`.
 
 use synod_bench::{Workload, bytes, typed};
 
-/// What ships allocates with this one.
+/// The allocator that the release binary uses.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -1,4 +1,4 @@
-//! Whole nodes: frames on the wire, and files in memory.
+//! Benchmarks complete [`Node`]s, including message encoding and the log, on in-memory files.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -15,14 +15,14 @@ use synod_port::files::{Bytes, DiskError, DiskOk, DiskOp, FileName, OpId};
 use crate::clients::Clients;
 use crate::{Counts, NODES, Workload};
 
-/// Files that never fail.
+/// An in-memory directory without injected faults.
 #[derive(Default)]
 struct Files(BTreeMap<FileName, Vec<u8>>);
 
 impl Files {
     fn perform(&mut self, op: DiskOp) -> Result<DiskOk, DiskError> {
         let file = |name| self.0.get(&name).ok_or(DiskError::NotFound);
-        let size = |n: u64| usize::try_from(n).expect("files are small");
+        let size = |n: u64| usize::try_from(n).expect("an offset fits in a usize");
         match op {
             DiskOp::List => return Ok(DiskOk::Names(self.0.keys().copied().collect())),
             DiskOp::Length(name) => return Ok(DiskOk::Length(file(name)?.len() as u64)),
@@ -72,7 +72,7 @@ impl Files {
 struct Host {
     node: Node<KeyValue, ()>,
     files: Files,
-    /// Operations of the present round.
+    /// The disk operations submitted in the current round.
     ops: Vec<(OpId, DiskOp)>,
 }
 
@@ -95,33 +95,33 @@ struct Cluster {
     hosts: Vec<Host>,
     now: Now,
     wire: VecDeque<(NodeId, NodeId, Bytes)>,
-    asked: VecDeque<(ClientAddr, Bytes)>,
+    requests: VecDeque<(ClientAddr, Bytes)>,
     clients: Clients,
     counts: Counts,
-    /// Empty between uses, like what follows.
+    /// This and the following fields are scratch buffers, reused to avoid allocation.
     ops: Vec<(OpId, DiskOp)>,
     outputs: Outputs,
     buffer: Vec<u8>,
 }
 
-/// Has the first node lead, and all commands of the workload answered.
+/// Elects the first node and runs the workload to completion.
 ///
 /// # Panics
-/// When the nodes come to rest before that.
+/// If the cluster becomes idle before every command has a reply.
 #[must_use]
 pub fn run(workload: &Workload) -> Counts {
     let hosts = (0..NODES).map(|node| Host::formatted(workload.config(NodeId(node))));
     Cluster::booted(hosts.collect(), workload).serve(workload)
 }
 
-/// The files of a node that is alone and takes no snapshots: all its history is in its log.
+/// The files of a one-node cluster that takes no snapshots, so that its log holds every command.
 pub struct Log {
     config: Config,
     files: Files,
 }
 
 impl Log {
-    /// What so many commands leave, of clients that have many under way.
+    /// Builds the log by running [`Workload::many`] with this many commands.
     #[must_use]
     pub fn of(commands: u64) -> Self {
         let workload = Workload::many(commands);
@@ -137,21 +137,21 @@ impl Log {
         Self { config, files }
     }
 
-    /// The length of all files.
+    /// Returns the total size of the files in bytes.
     #[must_use]
     pub fn bytes(&self) -> u64 {
         self.files.0.values().map(|file| file.len() as u64).sum()
     }
 
-    /// Starts a node on them, which reads them and applies what they say, until it takes part.
+    /// Starts a node on the files, and runs it until it has replayed the log and is ready.
     ///
     /// # Panics
-    /// When it comes to rest before that.
+    /// If the node becomes idle before it is ready.
     pub fn boot(&mut self) {
         let host = Host::with(self.config.clone(), std::mem::take(&mut self.files));
         let mut cluster = Cluster::booted(vec![host], &Workload::many(0));
         let host = cluster.hosts.swap_remove(0);
-        assert!(host.node.replica().is_some(), "it takes part");
+        assert!(host.node.replica().is_some(), "the node must be ready");
         self.files = host.files;
     }
 }
@@ -159,7 +159,7 @@ impl Log {
 const CLUSTER: ClusterId = ClusterId(1);
 
 impl Cluster {
-    /// These nodes, once they take part.
+    /// Boots the nodes and runs them until they are ready.
     fn booted(hosts: Vec<Host>, workload: &Workload) -> Self {
         let mut cluster = Self {
             hosts,
@@ -168,7 +168,7 @@ impl Cluster {
                 wall: Wall(0),
             },
             wire: VecDeque::new(),
-            asked: VecDeque::new(),
+            requests: VecDeque::new(),
             clients: Clients::new(workload),
             counts: Counts::default(),
             ops: Vec::new(),
@@ -179,29 +179,33 @@ impl Cluster {
             let entropy = [byte; 32];
             cluster.step(node, Input::Boot { entropy });
         }
-        cluster.settle();
+        cluster.run_until_idle();
         cluster
     }
 
-    /// The first node leads, and answers all commands.
+    /// Elects the first node and runs the workload to completion.
     fn serve(&mut self, workload: &Workload) -> Counts {
         self.step(0, Input::Campaign);
-        self.settle();
+        self.run_until_idle();
         for (from, request) in self.clients.register() {
             let bytes = encode_request(&mut self.buffer, CLUSTER, &request);
-            self.asked.push_back((from, bytes));
+            self.requests.push_back((from, bytes));
         }
-        self.settle();
+        self.run_until_idle();
         self.counts.commands = self.clients.answered();
-        assert_eq!(self.counts.commands, workload.commands, "all are answered");
+        assert_eq!(
+            self.counts.commands, workload.commands,
+            "every command must get a reply"
+        );
         self.counts
     }
 
-    /// Goes on until nothing is left to do, in rounds: requests, messages, then what was asked of disks.
-    fn settle(&mut self) {
-        while !self.wire.is_empty() || !self.asked.is_empty() || self.owes() {
-            for _ in 0..self.asked.len() {
-                if let Some((from, bytes)) = self.asked.pop_front() {
+    /// Runs rounds until the cluster is idle. A round handles client requests, then messages, then
+    /// disk operations.
+    fn run_until_idle(&mut self) {
+        while !self.wire.is_empty() || !self.requests.is_empty() || self.has_pending_io() {
+            for _ in 0..self.requests.len() {
+                if let Some((from, bytes)) = self.requests.pop_front() {
                     self.counts.bytes += bytes.len() as u64;
                     let bytes = &bytes;
                     self.step(0, Input::Request { from, bytes });
@@ -229,28 +233,28 @@ impl Cluster {
         }
     }
 
-    fn owes(&self) -> bool {
+    fn has_pending_io(&self) -> bool {
         self.hosts.iter().any(|host| !host.ops.is_empty())
     }
 
     fn step(&mut self, node: usize, input: Input<'_>) {
         let host = &mut self.hosts[node];
         host.node.step(self.now, input, &mut self.outputs);
-        let from = NodeId(u8::try_from(node).expect("there are three"));
+        let from = NodeId(u8::try_from(node).expect("a node index fits in a u8"));
         for output in self.outputs.drain(..) {
             match output {
                 Output::Send { to, bytes } => self.wire.push_back((from, to, bytes)),
                 Output::Reply { to, bytes } => {
                     self.counts.bytes += bytes.len() as u64;
-                    let (_, reply) = decode_reply(&bytes).expect("a node's reply is sound");
-                    let (asked, buffer) = (&mut self.asked, &mut self.buffer);
+                    let (_, reply) = decode_reply(&bytes).expect("a node's reply decodes");
+                    let (requests, buffer) = (&mut self.requests, &mut self.buffer);
                     self.clients.on_reply(to, &reply, |from, request| {
-                        asked.push_back((from, encode_request(buffer, CLUSTER, &request)));
+                        requests.push_back((from, encode_request(buffer, CLUSTER, &request)));
                     });
                 }
                 Output::Disk { op, what } => host.ops.push((op, what)),
                 Output::Ready => {}
-                Output::Halt(halt) => panic!("nothing is wrong, and a node halts: {halt}"),
+                Output::Halt(halt) => panic!("a node halted without a fault: {halt}"),
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Clients that always want more: each keeps so many commands under way.
+//! Closed-loop clients: each keeps a fixed number of commands outstanding.
 
 use synod_engine::ids::{ClientAddr, Sequence, SessionId};
 use synod_engine::key_value::Operation;
@@ -7,9 +7,9 @@ use synod_port::files::Bytes;
 
 use crate::Workload;
 
-/// Keys that are written, in turn.
+/// The number of keys, which are written round-robin.
 const KEYS: usize = 1_000;
-/// Bytes of a value.
+/// The size of a value in bytes.
 const VALUE: usize = 16;
 
 #[derive(Clone, Copy, Default)]
@@ -19,11 +19,11 @@ struct Client {
     answered_below: Sequence,
 }
 
-/// All clients.
+/// The clients of one workload.
 pub struct Clients {
     clients: Vec<Client>,
     depth: u64,
-    /// Commands that nobody has asked for yet.
+    /// The number of commands not yet submitted.
     left: u64,
     answered: u64,
     operations: Vec<Bytes>,
@@ -31,7 +31,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// Clients without a session.
+    /// Creates the clients, without sessions.
     #[must_use]
     pub fn new(workload: &Workload) -> Self {
         let operation = |key: usize| {
@@ -54,22 +54,23 @@ impl Clients {
         }
     }
 
-    /// What they ask for first: a session each.
+    /// Returns each client's first request, which opens its session.
     pub fn register(&self) -> impl Iterator<Item = (ClientAddr, Request)> + use<> {
         (0..self.clients.len() as u64).map(|nonce| (ClientAddr(nonce), Request::Register { nonce }))
     }
 
-    /// An answer came. What its client asks for next goes to `ask`.
+    /// Handles a reply, and passes the client's next requests to `submit`.
     ///
     /// # Panics
-    /// On a refusal: there is room for all, and one leader.
+    /// If the request was rejected. The leader never changes, and its queue holds every request.
     pub fn on_reply(
         &mut self,
         to: ClientAddr,
         reply: &Reply,
-        mut ask: impl FnMut(ClientAddr, Request),
+        mut submit: impl FnMut(ClientAddr, Request),
     ) {
-        let client = &mut self.clients[usize::try_from(to.0).expect("it is one of ours")];
+        let client =
+            &mut self.clients[usize::try_from(to.0).expect("a client address is an index")];
         let wanted = match reply.outcome {
             Outcome::Registered(session) => {
                 client.session = session;
@@ -80,7 +81,7 @@ impl Clients {
                 self.answered += 1;
                 1
             }
-            _ => panic!("{to:?} hears {reply:?}"),
+            _ => panic!("unexpected reply to {to:?}: {reply:?}"),
         };
         for _ in 0..wanted.min(self.left) {
             self.left -= 1;
@@ -92,11 +93,11 @@ impl Clients {
                 operation: self.operations[self.nth].clone(),
             };
             client.next.0 += 1;
-            ask(to, request);
+            submit(to, request);
         }
     }
 
-    /// Commands that were answered.
+    /// Returns the number of completed commands.
     #[must_use]
     pub const fn answered(&self) -> u64 {
         self.answered

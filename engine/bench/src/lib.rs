@@ -1,8 +1,9 @@
-//! Three replicas in one thread, as fast as they go: how many commands they agree on, and what each
-//! costs in messages, bytes and syncs.
+//! Single-threaded benchmarks of a three-replica cluster: its throughput, and the messages, bytes
+//! and fsyncs per command.
 //!
-//! [`typed`] has replicas that hand each other messages; [`bytes`] has whole nodes, with frames and files
-//! in memory. Nothing is lost, and nothing waits but for the step before. Clients are [`clients`].
+//! [`typed`] runs replicas that exchange unencoded messages. [`bytes`] runs complete nodes, with
+//! encoded frames and in-memory files. Both use the closed-loop [`clients`]. There are no faults,
+//! and the network and the disks have no latency.
 
 pub mod bytes;
 pub mod clients;
@@ -11,21 +12,21 @@ pub mod typed;
 use synod_engine::config::Config;
 use synod_engine::ids::{ClusterId, NodeId};
 
-/// What is measured.
+/// The load that a benchmark applies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Workload {
-    /// Undecided slots that the leader keeps in flight.
+    /// The number of uncommitted slots that the leader keeps in flight.
     pub window: u64,
-    /// Clients, each with a session.
+    /// The number of clients. Each has its own session.
     pub clients: u64,
-    /// Commands that each has under way, at most 256.
+    /// The number of outstanding commands per client, at most 256.
     pub depth: u64,
-    /// Commands in all.
+    /// The total number of commands.
     pub commands: u64,
 }
 
 impl Workload {
-    /// As much as a cluster is given that has to keep up: 64 clients with 16 commands each.
+    /// Returns a saturating load: 64 clients with 16 outstanding commands each.
     #[must_use]
     pub const fn many(commands: u64) -> Self {
         Self {
@@ -36,7 +37,7 @@ impl Workload {
         }
     }
 
-    /// One client that waits for each answer: every command is a slot of its own.
+    /// Returns the load of one client that waits for each reply, so each command takes one slot.
     #[must_use]
     pub const fn one_by_one(commands: u64) -> Self {
         Self {
@@ -50,22 +51,23 @@ impl Workload {
     fn config(&self, node: NodeId) -> Config {
         Config {
             window: self.window,
-            queue: usize::try_from(self.clients * self.depth).expect("they fit in memory"),
+            queue: usize::try_from(self.clients * self.depth)
+                .expect("the queue length fits in a usize"),
             ..Config::new(ClusterId(1), node, NODES)
         }
     }
 }
 
-/// What was done for the commands, and is the same on every machine.
+/// The work that a benchmark run performed. The counts are the same on every machine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Counts {
-    /// Commands that were answered.
+    /// The number of completed commands.
     pub commands: u64,
-    /// Messages between replicas.
+    /// The number of messages between replicas.
     pub messages: u64,
-    /// Their bytes, and those of the clients' frames; none where nothing is encoded.
+    /// The bytes of all replica and client frames. Always 0 in [`typed`].
     pub bytes: u64,
-    /// Syncs of all replicas.
+    /// The number of fsyncs on all replicas.
     pub syncs: u64,
 }
 

@@ -1,4 +1,4 @@
-//! Replicas that hand each other typed messages; a disk is a counter.
+//! Benchmarks [`Replica`]s that exchange unencoded messages. The log is only a counter.
 
 use std::collections::VecDeque;
 
@@ -24,15 +24,15 @@ struct Cluster {
     hosts: Vec<Host>,
     now: Now,
     wire: VecDeque<(NodeId, NodeId, Message)>,
-    asked: VecDeque<(ClientAddr, Request)>,
+    requests: VecDeque<(ClientAddr, Request)>,
     clients: Clients,
     counts: Counts,
 }
 
-/// Has the first replica lead, and all commands of the workload answered.
+/// Elects the first replica and runs the workload to completion.
 ///
 /// # Panics
-/// When the replicas come to rest before that.
+/// If the cluster becomes idle before every command has a reply.
 #[must_use]
 pub fn run(workload: &Workload) -> Counts {
     let clients = Clients::new(workload);
@@ -62,29 +62,29 @@ pub fn run(workload: &Workload) -> Counts {
         hosts: (0..NODES).map(host).collect(),
         now,
         wire: VecDeque::new(),
-        asked: VecDeque::new(),
+        requests: VecDeque::new(),
         clients,
         counts: Counts::default(),
     };
     cluster.step(0, |replica, now, fx| replica.on_campaign(now, fx));
-    cluster.settle();
-    cluster.asked.extend(cluster.clients.register());
-    cluster.settle();
+    cluster.run_until_idle();
+    cluster.requests.extend(cluster.clients.register());
+    cluster.run_until_idle();
     cluster.counts.commands = cluster.clients.answered();
     assert_eq!(
         cluster.counts.commands, workload.commands,
-        "all are answered"
+        "every command must get a reply"
     );
     cluster.counts
 }
 
 impl Cluster {
-    /// Goes on until nothing is left to do: in each round the leader hears its clients, then everybody
-    /// what was sent, then everybody's disk is synced.
-    fn settle(&mut self) {
-        while !self.wire.is_empty() || !self.asked.is_empty() || self.owes() {
-            for _ in 0..self.asked.len() {
-                if let Some((from, request)) = self.asked.pop_front() {
+    /// Runs rounds until the cluster is idle. A round handles client requests, then messages, then
+    /// one fsync per replica.
+    fn run_until_idle(&mut self) {
+        while !self.wire.is_empty() || !self.requests.is_empty() || self.has_pending_io() {
+            for _ in 0..self.requests.len() {
+                if let Some((from, request)) = self.requests.pop_front() {
                     self.step(0, |replica, now, fx| {
                         replica.on_request(now, from, request, fx)
                     });
@@ -110,7 +110,7 @@ impl Cluster {
         }
     }
 
-    fn owes(&self) -> bool {
+    fn has_pending_io(&self) -> bool {
         self.hosts.iter().any(|host| host.synced < host.appended)
     }
 
@@ -126,7 +126,7 @@ impl Cluster {
             ..
         } = &mut self.hosts[node];
         act(replica, self.now, fx);
-        // A promise is durable at once; few are given.
+        // Promises are rare, so they become durable at once.
         while let Some(ballot) = fx.promise.take() {
             self.counts.syncs += 1;
             replica.on_promise_durable(self.now, ballot, fx);
@@ -135,10 +135,10 @@ impl Cluster {
             self.counts.syncs += 1;
             replica.on_saved(self.now.mono, snapshot.below, fx);
         }
-        assert_eq!(fx.halt, None, "nothing is wrong");
+        assert_eq!(fx.halt, None, "a replica halted without a fault");
         *appended += fx.records.len() as u64;
         fx.records.clear();
-        let from = NodeId(u8::try_from(node).expect("there are three"));
+        let from = NodeId(u8::try_from(node).expect("a node index fits in a u8"));
         for (to, message) in fx.sends.drain(..) {
             match to {
                 To::One(to) => self.wire.push_back((from, to, message)),
@@ -151,7 +151,7 @@ impl Cluster {
         }
         for (to, reply) in fx.replies.drain(..) {
             self.clients.on_reply(to, &reply, |from, request| {
-                self.asked.push_back((from, request))
+                self.requests.push_back((from, request))
             });
         }
     }

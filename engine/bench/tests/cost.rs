@@ -1,9 +1,9 @@
-//! What a command costs, without a clock: a change that sends, syncs or allocates more fails here by
-//! name.
+//! Pins the messages, bytes, fsyncs and allocations per command. These counts catch performance
+//! regressions without measuring time.
 
 use synod_bench::{Counts, Workload, bytes, typed};
 
-/// Per thousand commands.
+/// The cost of 1,000 commands.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct Cost {
     messages: u64,
@@ -12,11 +12,11 @@ struct Cost {
     allocations: u64,
 }
 
-/// A figure may differ by one in so many, for the sake of other versions of the standard library.
+/// A count may differ by one part in this many, to allow for other standard library versions.
 const TOLERANCE: u64 = 50;
 
 #[track_caller]
-fn costs(run: fn(&Workload) -> Counts, workload: Workload, expected: Cost) {
+fn assert_cost(run: fn(&Workload) -> Counts, workload: Workload, expected: Cost) {
     let mut counts = Counts::default();
     let allocated = allocation_counter::measure(|| counts = run(&workload));
     let each = |total: u64| total * 1_000 / workload.commands;
@@ -32,50 +32,50 @@ fn costs(run: fn(&Workload) -> Counts, workload: Workload, expected: Cost) {
             && near(found.bytes, expected.bytes)
             && near(found.syncs, expected.syncs)
             && near(found.allocations, expected.allocations),
-        "a thousand commands cost {found:?}, and did cost {expected:?}: if that is meant, write it here"
+        "1,000 commands cost {found:?}, expected {expected:?}; update the test if this is intended"
     );
 }
 
 #[test]
-fn typed_and_many_at_once() {
+fn cost_of_replicas_under_saturating_load() {
     let expected = Cost {
         messages: 370,
         bytes: 0,
         syncs: 7,
         allocations: 563,
     };
-    costs(typed::run, Workload::many(20_000), expected);
+    assert_cost(typed::run, Workload::many(20_000), expected);
 }
 
 #[test]
-fn typed_and_one_by_one() {
+fn cost_of_replicas_under_sequential_load() {
     let expected = Cost {
         messages: 4_002,
         bytes: 0,
         syncs: 3_001,
         allocations: 4_384,
     };
-    costs(typed::run, Workload::one_by_one(5_000), expected);
+    assert_cost(typed::run, Workload::one_by_one(5_000), expected);
 }
 
 #[test]
-fn bytes_and_many_at_once() {
+fn cost_of_nodes_under_saturating_load() {
     let expected = Cost {
         messages: 295,
         bytes: 277_289,
         syncs: 12,
         allocations: 5_017,
     };
-    costs(bytes::run, Workload::many(20_000), expected);
+    assert_cost(bytes::run, Workload::many(20_000), expected);
 }
 
 #[test]
-fn bytes_and_one_by_one() {
+fn cost_of_nodes_under_sequential_load() {
     let expected = Cost {
         messages: 4_002,
         bytes: 455_149,
         syncs: 3_053,
         allocations: 18_517,
     };
-    costs(bytes::run, Workload::one_by_one(5_000), expected);
+    assert_cost(bytes::run, Workload::one_by_one(5_000), expected);
 }

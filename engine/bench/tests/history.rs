@@ -1,26 +1,30 @@
-//! Neither memory nor files grow with history, and a start takes a bounded multiple of its log.
+//! Memory and disk use do not grow with the number of commands, and startup needs memory of about
+//! twice the log's size at most.
 
 use allocation_counter::measure;
 use synod_bench::{Workload, bytes};
 
-/// The most that three nodes hold at a time, their files among it, which are in memory here.
-fn held(slots: u64) -> u64 {
+/// Returns the peak heap size of three nodes in bytes, including their in-memory files.
+fn peak_bytes(slots: u64) -> u64 {
     let run = || assert_eq!(bytes::run(&Workload::one_by_one(slots)).commands, slots);
     measure(run).bytes_max
 }
 
 #[test]
-fn ten_times_the_history_takes_no_more_room() {
-    let (short, long) = (held(50_000), held(500_000));
-    assert!(long < short + short / 20, "{short} bytes, and {long}");
+fn ten_times_the_commands_need_no_more_memory() {
+    let (short, long) = (peak_bytes(50_000), peak_bytes(500_000));
+    assert!(
+        long < short + short / 20,
+        "the peak grew from {short} to {long} bytes"
+    );
 }
 
 #[test]
-fn a_start_holds_its_log_twice_at_most() {
+fn startup_needs_at_most_twice_the_log_size_in_memory() {
     let mut log = bytes::Log::of(400_000);
-    let (length, held) = (log.bytes(), measure(|| log.boot()).bytes_max);
+    let (length, peak_bytes) = (log.bytes(), measure(|| log.boot()).bytes_max);
     assert!(
-        (length..2 * length + length / 10).contains(&held),
-        "{held} bytes for a log of {length}"
+        (length..2 * length + length / 10).contains(&peak_bytes),
+        "{peak_bytes} bytes for a log of {length}"
     );
 }
