@@ -1,5 +1,5 @@
-//! The codec is total: what was encoded decodes to itself, damage is an error, and no bytes
-//! whatever make it panic.
+//! Property tests of the codec: values round-trip, corruption is detected, and no input causes a
+//! panic.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -23,14 +23,14 @@ const HEADER: Header = Header {
     incarnation: Incarnation(1),
 };
 
-/// The kinds of all messages, and the number behind them, which is none. The codec itself says which it knows.
+/// Returns every message kind that the decoder knows, plus the first unknown kind.
 fn kinds() -> RangeInclusive<u8> {
     let is_known = |kind: &u8| {
         let empty = frame::seal(&mut Vec::new(), HEADER, *kind, |_| ());
         message::decode(&empty) != Err(Malformed::Unknown("kind of message"))
     };
     let last = (0..u8::MAX).rfind(is_known);
-    0..=last.expect("there are messages") + 1
+    0..=last.expect("the decoder knows some kind") + 1
 }
 
 fn slot() -> impl Strategy<Value = Slot> {
@@ -61,7 +61,7 @@ fn vote() -> impl Strategy<Value = Vote> {
     })
 }
 
-fn some_message() -> impl Strategy<Value = Message> {
+fn any_message() -> impl Strategy<Value = Message> {
     let round = 0u64..1 << 62;
     let promise = (
         ballot(),
@@ -138,7 +138,7 @@ fn some_message() -> impl Strategy<Value = Message> {
     ]
 }
 
-fn some_request() -> impl Strategy<Value = Request> {
+fn any_request() -> impl Strategy<Value = Request> {
     let apply = (any::<u64>(), 0u64..1 << 62, 0u64..1 << 62, bytes());
     prop_oneof![
         any::<u64>().prop_map(|nonce| Request::Register { nonce }),
@@ -152,7 +152,7 @@ fn some_request() -> impl Strategy<Value = Request> {
     ]
 }
 
-fn some_reply() -> impl Strategy<Value = Reply> {
+fn any_reply() -> impl Strategy<Value = Reply> {
     let to = prop_oneof![
         any::<u64>().prop_map(RequestId::Nonce),
         (any::<u64>(), any::<u64>()).prop_map(|(session, sequence)| RequestId::Numbered(
@@ -177,7 +177,7 @@ fn some_reply() -> impl Strategy<Value = Reply> {
     (to, outcome).prop_map(|(to, outcome)| Reply { to, outcome })
 }
 
-fn some_record() -> impl Strategy<Value = Record> {
+fn any_record() -> impl Strategy<Value = Record> {
     prop_oneof![
         (slot(), ballot(), value()).prop_map(|(slot, ballot, value)| Record::Vote {
             slot,
@@ -190,23 +190,23 @@ fn some_record() -> impl Strategy<Value = Record> {
     ]
 }
 
-/// A message's, a request's or a reply's frame, with what it decodes to.
-fn some_frame() -> impl Strategy<Value = Bytes> {
+/// Generates the encoded frame of a message, a request or a reply.
+fn any_frame() -> impl Strategy<Value = Bytes> {
     let (cluster, sender, incarnation) = (ClusterId(3), NodeId(2), Incarnation(8));
     prop_oneof![
-        some_message().prop_map(move |message| message::encode(
+        any_message().prop_map(move |message| message::encode(
             &mut Vec::new(),
             cluster,
             sender,
             incarnation,
             &message
         )),
-        some_request().prop_map(move |request| request::encode_request(
+        any_request().prop_map(move |request| request::encode_request(
             &mut Vec::new(),
             cluster,
             &request
         )),
-        some_reply().prop_map(move |reply| request::encode_reply(
+        any_reply().prop_map(move |reply| request::encode_reply(
             &mut Vec::new(),
             cluster,
             sender,
@@ -216,7 +216,7 @@ fn some_frame() -> impl Strategy<Value = Bytes> {
     ]
 }
 
-/// Whether the bytes are anything at all.
+/// Returns whether the bytes decode as a message, a request or a reply.
 fn decodes(bytes: &[u8]) -> bool {
     message::decode(bytes).is_ok()
         || request::decode_request(bytes).is_ok()
@@ -225,8 +225,8 @@ fn decodes(bytes: &[u8]) -> bool {
 
 proptest! {
     #[test]
-    fn messages_come_back(
-        message in some_message(),
+    fn messages_round_trip(
+        message in any_message(),
         cluster in any::<u64>(),
         sender in 0u8..64,
         incarnation in 0u64..1 << 62,
@@ -249,9 +249,9 @@ proptest! {
     }
 
     #[test]
-    fn requests_and_replies_come_back(
-        request in some_request(),
-        reply in some_reply(),
+    fn requests_and_replies_round_trip(
+        request in any_request(),
+        reply in any_reply(),
         cluster in any::<u64>(),
     ) {
         let bytes = request::encode_request(&mut Vec::new(), ClusterId(cluster), &request);
@@ -271,8 +271,8 @@ proptest! {
     }
 
     #[test]
-    fn records_and_batches_come_back(
-        records in prop::collection::vec(some_record(), 0..9),
+    fn records_and_batches_round_trip(
+        records in prop::collection::vec(any_record(), 0..9),
         operations in prop::collection::vec(bytes(), 0..9),
     ) {
         let mut payload = Vec::new();
@@ -299,32 +299,32 @@ proptest! {
     }
 
     #[test]
-    fn a_cut_frame_is_an_error(
-        frame in some_frame(),
+    fn truncated_or_extended_frame_is_rejected(
+        frame in any_frame(),
         more in prop::collection::vec(any::<u8>(), 1..9),
     ) {
         prop_assert!(decodes(&frame));
         for length in 0..frame.len() {
-            prop_assert!(!decodes(&frame[..length]), "cut to {}", length);
+            prop_assert!(!decodes(&frame[..length]), "a frame truncated to {} bytes decodes", length);
         }
-        prop_assert!(!decodes(&[&*frame, &more].concat()), "grown");
+        prop_assert!(!decodes(&[&*frame, &more].concat()), "a frame with trailing bytes decodes");
     }
 
     #[test]
-    fn a_flipped_byte_is_an_error(
-        frame in some_frame(),
+    fn corrupt_byte_is_rejected(
+        frame in any_frame(),
         masks in prop::collection::vec(1u8.., 1..400),
     ) {
         for (at, mask) in (0..frame.len()).zip(masks.iter().cycle()) {
             let mut bad = frame.to_vec();
             bad[at] ^= mask;
-            prop_assert!(!decodes(&bad), "byte {} by {:08b}", at, mask);
+            prop_assert!(!decodes(&bad), "a frame with byte {} XORed by {:08b} decodes", at, mask);
         }
     }
 
     #[test]
-    fn scattered_flips_are_an_error(
-        frame in some_frame(),
+    fn scattered_bit_flips_are_rejected(
+        frame in any_frame(),
         flips in prop::collection::vec(any::<prop::sample::Index>(), 1..6),
     ) {
         let mut bad = frame.to_vec();
@@ -336,7 +336,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_decode_to_something_or_to_an_error(
+    fn arbitrary_bytes_never_panic(
         bytes in prop::collection::vec(any::<u8>(), 0..200),
     ) {
         decodes(&bytes);
@@ -345,7 +345,7 @@ proptest! {
     }
 
     #[test]
-    fn any_body_under_a_good_checksum_does_too(
+    fn arbitrary_body_with_a_valid_checksum_never_panics(
         class in 0u8..3,
         kind in kinds(),
         body in prop::collection::vec(prop_oneof![Just(0u8), Just(1), any::<u8>()], 0..120),
@@ -361,7 +361,7 @@ proptest! {
                 Incarnation(1),
                 &message,
             );
-            prop_assert_eq!(again, bytes, "there is one encoding of everything");
+            prop_assert_eq!(again, bytes, "the encoding must be canonical");
         } else {
             let _ = (request::decode_request(&bytes), request::decode_reply(&bytes));
         }
@@ -369,7 +369,7 @@ proptest! {
 }
 
 #[test]
-fn a_count_that_cannot_be_there_is_refused_before_anything_is_allocated() {
+fn impossible_element_count_is_rejected_before_allocating() {
     let bytes = frame::seal(&mut Vec::new(), HEADER, message::CATCH_UP_REPLY, |out| {
         out.extend_from_slice(&[0; 16]);
         out.extend_from_slice(&u32::MAX.to_le_bytes());
@@ -378,7 +378,7 @@ fn a_count_that_cannot_be_there_is_refused_before_anything_is_allocated() {
 }
 
 #[test]
-fn a_batch_and_a_frame_are_what_other_builds_read() {
+fn batch_and_frame_encodings_are_stable() {
     let origin = Origin {
         node: NodeId(1),
         incarnation: Incarnation(2),

@@ -1,10 +1,22 @@
-//! Behaviour of replicas, pinned as transcripts that a person can read (the form is
-//! etcd-io/raft's).
+//! Golden transcripts of replica behaviour, in the style of etcd-io/raft's `testdata`.
 //!
-//! Each file of `interactions/` is a list of commands, each followed by what happened.
-//! `UPDATE_TRANSCRIPTS=1 cargo test -p synod-engine --test interactions` writes them anew; read the
-//! difference before you commit it. The disk is a switch: `sync N` makes everything that node N has
-//! written durable. `cluster 3 led window=1` begins with an elected leader and does not tell how that went.
+//! Each file in `interactions/` is a list of commands, each followed by its indented output.
+//! `UPDATE_TRANSCRIPTS=1 cargo test -p synod-engine --test interactions` regenerates the output.
+//! Review the diff before you commit it.
+//!
+//! | command | effect |
+//! |---|---|
+//! | `cluster N [led] [NAME=VALUE]...` | Boots N nodes. With `led`, also elects a leader. |
+//! | `wait MS` | Advances the clock and fires the expired timers. |
+//! | `sync NODE...` | Makes the nodes' writes durable. |
+//! | `deliver` | Delivers the messages now in flight. |
+//! | `settle` | Syncs all nodes and delivers messages until none is left. |
+//! | `drop [to NODE]`, `drop from NODE` | Drops messages in flight. |
+//! | `crash NODE`, `boot NODE` | Stops a node, or starts it from its durable state. |
+//! | `damage NODE` | Corrupts a node's log. |
+//! | `register NODE NONCE` | Opens a session. |
+//! | `apply NODE SESSION SEQUENCE TEXT` | Appends TEXT to the state. |
+//! | `read NODE NONCE` | Reads the state. |
 
 use std::collections::VecDeque;
 use std::fmt::Write as _;
@@ -24,11 +36,11 @@ use synod_engine::state_machine::StateMachine;
 use synod_engine::time::{Mono, Now, Span, Wall};
 use synod_port::files::Bytes;
 
-/// Remembers everything that was applied, as one line.
+/// A state machine that concatenates all operations.
 #[derive(Clone, Default)]
-struct Line(Vec<u8>);
+struct Concat(Vec<u8>);
 
-impl StateMachine for Line {
+impl StateMachine for Concat {
     fn apply(&mut self, _: Place, operation: &[u8], result: &mut Vec<u8>) {
         self.0.extend_from_slice(operation);
         result.extend_from_slice(&self.0);
@@ -56,24 +68,24 @@ impl StateMachine for Line {
 
 struct Host {
     config: Config,
-    replica: Option<Replica<Line, Full>>,
+    replica: Option<Replica<Concat, Full>>,
     fx: Effects,
     written: Vec<Record>,
     promised: Option<Ballot>,
     saving: Option<Snapshot>,
     durable: Recovered,
-    /// Records of this boot that are durable.
+    /// The number of records in `written` that are durable.
     synced: usize,
 }
 
-struct Stage {
+struct TestCluster {
     now: Mono,
     hosts: Vec<Host>,
     wire: VecDeque<(NodeId, NodeId, Message)>,
     out: String,
 }
 
-impl Stage {
+impl TestCluster {
     fn new() -> Self {
         Self {
             now: Mono(0),
@@ -114,7 +126,10 @@ impl Stage {
             ["sync", ref nodes @ ..] => nodes.iter().for_each(|node| self.sync(index(node))),
             ["deliver"] => {
                 for _ in 0..self.wire.len() {
-                    let (from, to, message) = self.wire.pop_front().expect("there are so many");
+                    let (from, to, message) = self
+                        .wire
+                        .pop_front()
+                        .expect("the queue has a message for each iteration");
                     self.deliver(from, to, message);
                 }
             }
@@ -181,11 +196,11 @@ impl Stage {
         }
     }
 
-    /// Boots all nodes, whose settings differ from the usual ones in these.
+    /// Boots all nodes. `settings` override the default configuration.
     fn cluster(&mut self, nodes: u8, settings: &[&str]) {
         for node in 0..nodes {
             let mut config = Config::new(ClusterId(1), NodeId(node), nodes);
-            // Node 1 is the most impatient, and so on: transcripts need no luck.
+            // Fixed election timeouts that grow with the node id make elections predictable.
             config.election_min = Span::from_millis(100 + 50 * u64::from(node));
             config.election_max = config.election_min;
             config.heartbeat = Span::from_millis(50);
@@ -216,23 +231,23 @@ impl Stage {
         }
     }
 
-    /// Goes on until somebody leads and all know it, and says no more than that.
+    /// Runs until a leader is elected, and outputs only the line that announces it.
     fn elect(&mut self) {
         let before = self.out.len();
         while !self.out[before..].contains(" leads at ") {
             self.run("wait 10");
             self.run("settle");
         }
-        let told = self.out.split_off(before);
-        let leader = told.lines().find(|line| line.contains(" leads at "));
-        self.out += leader.expect("somebody leads");
+        let election = self.out.split_off(before);
+        let leader = election.lines().find(|line| line.contains(" leads at "));
+        self.out += leader.expect("a leader was elected");
         self.out += "\n";
     }
 
     fn deliver(&mut self, from: NodeId, to: NodeId, message: Message) {
         if self.hosts[usize::from(to.0)].replica.is_some() {
             writeln!(self.out, "  {from} -> {to} {}", show(&message))
-                .expect("a string takes anything");
+                .expect("writing to a string cannot fail");
             self.step(usize::from(to.0), |replica, now, fx| {
                 replica.on_message(now, from, message, fx)
             });
@@ -265,7 +280,11 @@ impl Stage {
         }
     }
 
-    fn step(&mut self, node: usize, act: impl FnOnce(&mut Replica<Line, Full>, Now, &mut Effects)) {
+    fn step(
+        &mut self,
+        node: usize,
+        act: impl FnOnce(&mut Replica<Concat, Full>, Now, &mut Effects),
+    ) {
         let now = self.now();
         let host = &mut self.hosts[node];
         let me = host.config.node;
@@ -275,22 +294,27 @@ impl Stage {
         act(replica, now, &mut host.fx);
         for fact in replica.probe_mut().drain() {
             if let synod_engine::fact::Fact::Led(ballot) = fact {
-                writeln!(self.out, "  {me} leads at {ballot}").expect("a string takes anything");
+                writeln!(self.out, "  {me} leads at {ballot}")
+                    .expect("writing to a string cannot fail");
             }
             if let synod_engine::fact::Fact::SteppedDown(ballot) = fact {
                 writeln!(self.out, "  {me} steps down from {ballot}")
-                    .expect("a string takes anything");
+                    .expect("writing to a string cannot fail");
             }
             if let synod_engine::fact::Fact::Applied { slot, .. } = fact {
-                writeln!(self.out, "  {me} applies {slot}").expect("a string takes anything");
+                writeln!(self.out, "  {me} applies {slot}")
+                    .expect("writing to a string cannot fail");
             }
             if let synod_engine::fact::Fact::Installed { below, .. } = fact {
-                writeln!(self.out, "  {me} goes on from a snapshot below {below}")
-                    .expect("a string takes anything");
+                writeln!(self.out, "  {me} installs a snapshot below {below}")
+                    .expect("writing to a string cannot fail");
             }
             if let synod_engine::fact::Fact::Repaired { below, .. } = fact {
-                writeln!(self.out, "  {me} is repaired: it knows all below {below}")
-                    .expect("a string takes anything");
+                writeln!(
+                    self.out,
+                    "  {me} completes its repair, chosen below {below}"
+                )
+                .expect("writing to a string cannot fail");
             }
         }
         host.saving = host.fx.snapshot.take().or(host.saving.take());
@@ -307,8 +331,8 @@ impl Stage {
             }
         }
         for (_, reply) in host.fx.replies.drain(..) {
-            writeln!(self.out, "  {me} answers {}", show_reply(&reply))
-                .expect("a string takes anything");
+            writeln!(self.out, "  {me} replies to {}", show_reply(&reply))
+                .expect("writing to a string cannot fail");
         }
     }
 }
@@ -324,7 +348,7 @@ impl Host {
             self.config.clone(),
             [7; 32],
             self.durable.clone(),
-            Line::default(),
+            Concat::default(),
             probe,
             now,
             &mut self.fx,
@@ -351,7 +375,7 @@ fn text(bytes: &[u8]) -> String {
 
 fn show(message: &Message) -> String {
     match message {
-        Message::Canvass { ballot } => format!("canvass {ballot}"),
+        Message::Canvass { ballot } => format!("pre-vote {ballot}"),
         Message::CanvassReply {
             ballot,
             granted,
@@ -359,7 +383,7 @@ fn show(message: &Message) -> String {
             chosen_below,
         } => {
             format!(
-                "canvass-reply {ballot} {} promised {promised} chosen below {chosen_below}",
+                "pre-vote-reply {ballot} {} promised {promised} chosen below {chosen_below}",
                 if *granted { "yes" } else { "no" }
             )
         }
@@ -460,29 +484,34 @@ fn show_reply(reply: &Reply) -> String {
 fn transcripts() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/interactions");
     let mut files: Vec<_> = std::fs::read_dir(&folder)
-        .expect("the folder is there")
+        .expect("the transcript folder exists")
         .map(|entry| entry.expect("a readable entry").path())
         .collect();
     files.sort();
     assert!(!files.is_empty(), "no transcripts in {}", folder.display());
     for file in files {
         let old = std::fs::read_to_string(&file).expect("a readable transcript");
-        let mut stage = Stage::new();
+        let mut cluster = TestCluster::new();
         for line in old.lines().filter(|line| !line.starts_with("  ")) {
-            writeln!(stage.out, "{line}").expect("a string takes anything");
+            writeln!(cluster.out, "{line}").expect("writing to a string cannot fail");
             if !line.is_empty() && !line.starts_with('#') {
-                stage.run(line);
+                cluster.run(line);
             }
         }
         #[expect(
             clippy::disallowed_methods,
-            reason = "a test's tool, outside the engine"
+            reason = "the test harness reads this variable, not the engine"
         )]
         let update = std::env::var_os("UPDATE_TRANSCRIPTS").is_some();
         if update {
-            std::fs::write(&file, &stage.out).expect("a writable transcript");
+            std::fs::write(&file, &cluster.out).expect("a writable transcript");
             continue;
         }
-        assert_eq!(old, stage.out, "{} tells another story now", file.display());
+        assert_eq!(
+            old,
+            cluster.out,
+            "the output differs from {}",
+            file.display()
+        );
     }
 }

@@ -1,7 +1,9 @@
-//! Typed replicas in a storm: messages are lost, doubled and reordered, promises and records become
-//! durable late, nodes crash and forget what was not synced. No replica may apply another value in a
-//! slot than any other one, execute a request twice, or lose one that was answered, and a read sees all
-//! that was answered before it was asked. The real storms, with bytes and files, are the simulator's.
+//! A randomised fault test of in-memory replicas. Messages are lost, duplicated and reordered,
+//! writes become durable late, and crashes lose unsynced writes.
+//!
+//! The test checks that all replicas apply the same value in each slot, that no request executes
+//! twice, that no acknowledged request is lost, and that a read sees everything acknowledged before
+//! it was invoked. Encoding and files are left to the simulator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,22 +53,22 @@ impl StateMachine for Sum {
     }
 }
 
-/// Has up to eight requests under way, and asks for some again and again.
+/// A client with up to eight outstanding writes, which also resends old requests.
 #[derive(Default)]
 struct Client {
     session: Option<SessionId>,
-    /// All requests below are answered, and these behind them.
+    /// Every request below this has a reply. `answered` holds the later requests that have one.
     answered_below: Sequence,
     answered: BTreeSet<Sequence>,
-    /// What was answered so far is in the slots below.
+    /// The first slot beyond everything that the client has seen in a reply.
     seen: Slot,
-    /// What each read has to see, by its nonce.
+    /// The value of `seen` when each read was invoked, indexed by nonce.
     reads: Vec<Slot>,
     sent: Vec<Request>,
 }
 
-struct Storm {
-    word: u64,
+struct FaultyCluster {
+    rng_state: u64,
     now: Mono,
     configs: Vec<Config>,
     replicas: Vec<Option<Replica<Sum, Full>>>,
@@ -79,17 +81,17 @@ struct Storm {
     wire: Vec<(NodeId, NodeId, Message)>,
     applied: BTreeMap<Slot, (Value, u64)>,
     executed: BTreeMap<(SessionId, Sequence), Place>,
-    /// The sum behind each slot that changed it.
+    /// The expected state after each slot that changed it.
     sums: BTreeMap<Slot, Sum>,
     client: Client,
     answered: u64,
     read: u64,
     leaders: u64,
-    calm: bool,
+    healed: bool,
     bug: Option<Bug>,
 }
 
-impl Storm {
+impl FaultyCluster {
     fn new(seed: u64, nodes: u8, bug: Option<Bug>) -> Self {
         let configs: Vec<Config> = (0..nodes)
             .map(|node| {
@@ -101,8 +103,8 @@ impl Storm {
             })
             .collect();
         let count = usize::from(nodes);
-        let mut storm = Self {
-            word: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
+        let mut cluster = Self {
+            rng_state: seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1,
             now: Mono(0),
             configs,
             replicas: (0..count).map(|_| None).collect(),
@@ -120,18 +122,18 @@ impl Storm {
             answered: 0,
             read: 0,
             leaders: 0,
-            calm: false,
+            healed: false,
             bug,
         };
-        (0..count).for_each(|node| storm.boot(node));
-        storm
+        (0..count).for_each(|node| cluster.boot(node));
+        cluster
     }
 
     fn draw(&mut self, below: usize) -> usize {
-        self.word ^= self.word << 13;
-        self.word ^= self.word >> 7;
-        self.word ^= self.word << 17;
-        usize::try_from(self.word >> 20).expect("44 bits") % below
+        self.rng_state ^= self.rng_state << 13;
+        self.rng_state ^= self.rng_state >> 7;
+        self.rng_state ^= self.rng_state << 17;
+        usize::try_from(self.rng_state >> 20).expect("44 bits fit in a usize") % below
     }
 
     fn boot(&mut self, node: usize) {
@@ -142,7 +144,7 @@ impl Storm {
         self.durable[node].incarnation.0 += 1;
         let mut fx = Effects::default();
         let mut entropy = [0; 32];
-        entropy[..8].copy_from_slice(&self.word.to_le_bytes());
+        entropy[..8].copy_from_slice(&self.rng_state.to_le_bytes());
         let now = Now {
             mono: self.now,
             wall: Wall(0),
@@ -174,7 +176,7 @@ impl Storm {
     }
 
     fn effects(&mut self, node: usize, fx: Effects) {
-        let me = NodeId(u8::try_from(node).expect("few nodes"));
+        let me = NodeId(u8::try_from(node).expect("a node index fits in a u8"));
         if let Some(replica) = &mut self.replicas[node] {
             replica.holds_together();
             for fact in replica.probe_mut().drain() {
@@ -228,13 +230,13 @@ impl Storm {
             }
         }
         for (_, reply) in fx.replies {
-            if self.calm || self.draw(8) > 0 {
-                self.hear(&reply);
+            if self.healed || self.draw(8) > 0 {
+                self.on_reply(&reply);
             }
         }
     }
 
-    fn hear(&mut self, reply: &Reply) {
+    fn on_reply(&mut self, reply: &Reply) {
         let client = &mut self.client;
         match (reply.to, &reply.outcome) {
             (_, Outcome::Registered(session)) => {
@@ -244,7 +246,7 @@ impl Storm {
                 let executed = self.executed.get(&(session, sequence));
                 assert!(
                     executed == Some(place),
-                    "an answer names {place:?}, and {sequence:?} was executed at {executed:?}"
+                    "a reply reports {place:?}, but {sequence:?} was executed at {executed:?}"
                 );
                 client.seen = client.seen.max(place.slot.next());
                 if sequence >= client.answered_below {
@@ -257,19 +259,19 @@ impl Storm {
             }
             (RequestId::Numbered(_, sequence), Outcome::SessionGone) => assert!(
                 sequence < client.answered_below,
-                "a session is gone, and {sequence:?} was never answered"
+                "the session expired while {sequence:?} was outstanding"
             ),
             (RequestId::Nonce(nonce), Outcome::Read { below, result }) => {
-                let due = client.reads[usize::try_from(nonce).expect("few")];
+                let required = client.reads[usize::try_from(nonce).expect("a nonce is an index")];
                 assert!(
-                    *below >= due,
-                    "a read sees the slots below {below}, and those below {due} were answered before"
+                    *below >= required,
+                    "stale read: it sees {below} slots, but {required} were acknowledged earlier"
                 );
                 let sum = self.sums.range(..below).next_back();
                 let sum = sum.map_or(0, |(_, sum)| sum.0);
                 assert!(
                     **result == sum.to_le_bytes(),
-                    "a read sees another state than that of the slots below {below}"
+                    "a read's result differs from the state after {below} slots"
                 );
                 client.seen = client.seen.max(*below);
                 self.read += 1;
@@ -278,7 +280,7 @@ impl Storm {
         }
     }
 
-    /// What the client asks for next: something new, or a late copy of what it has asked for before.
+    /// Returns the client's next request: a read, a write, or a late duplicate of an earlier one.
     fn request(&mut self) -> Request {
         let (kind, ahead, back) = (self.draw(8), self.draw(8), self.draw(20));
         let client = &mut self.client;
@@ -310,8 +312,8 @@ impl Storm {
         request
     }
 
-    /// The promise that is on its way to the disk becomes durable, whether or not somebody hears of it.
-    fn keep_promise(&mut self, node: usize) {
+    /// Makes the pending promise durable, even if the replica has crashed since writing it.
+    fn sync_promise(&mut self, node: usize) {
         if let Some(ballot) = self.promising[node].take() {
             self.durable[node].promised = ballot;
             self.step(node, |replica, now, fx| {
@@ -348,11 +350,11 @@ impl Storm {
 
     fn tick(&mut self) {
         let nodes = self.configs.len();
-        match self.draw(if self.calm { 60 } else { 64 }) {
+        match self.draw(if self.healed { 60 } else { 64 }) {
             0..35 if !self.wire.is_empty() => {
                 let index = self.draw(self.wire.len());
                 let (from, to, message) = self.wire.swap_remove(index);
-                let fate = if self.calm { 10 } else { self.draw(12) };
+                let fate = if self.healed { 10 } else { self.draw(12) };
                 if fate == 1 {
                     self.wire.push((from, to, message.clone()));
                 }
@@ -365,7 +367,7 @@ impl Storm {
             0..44 => {
                 let node = self.draw(nodes);
                 if self.draw(2) == 0 {
-                    self.keep_promise(node);
+                    self.sync_promise(node);
                 }
                 self.sync(node);
             }
@@ -407,50 +409,58 @@ impl Storm {
     }
 }
 
-/// Storms of so many seeds: how many answers, reads, leaders and installed snapshots there were.
-fn storms(seeds: u64, bug: Option<Bug>) -> [u64; 4] {
+/// Runs the seeds `0..seeds`. Returns the total writes, reads, leaders and installed snapshots.
+fn run_seeds(seeds: u64, bug: Option<Bug>) -> [u64; 4] {
     let mut sums = [0; 4];
     for seed in 0..seeds {
-        let mut storm = Storm::new(
+        let mut cluster = FaultyCluster::new(
             seed,
-            [3, 5, 1, 4][usize::try_from(seed % 4).expect("small")],
+            [3, 5, 1, 4][usize::try_from(seed % 4).expect("less than 4")],
             bug,
         );
-        (0..6_000).for_each(|_| storm.tick());
-        storm.calm = true;
-        (0..6_000).for_each(|_| storm.tick());
-        let before = storm.answered;
-        (0..12_000).for_each(|_| storm.tick());
+        (0..6_000).for_each(|_| cluster.tick());
+        cluster.healed = true;
+        (0..6_000).for_each(|_| cluster.tick());
+        let before = cluster.answered;
+        (0..12_000).for_each(|_| cluster.tick());
         assert!(
-            storm.answered > before,
-            "seed {seed}: nothing was answered in calm weather"
+            cluster.answered > before,
+            "seed {seed}: no write completed after the faults stopped"
         );
-        let counts = [storm.answered, storm.read, storm.leaders, storm.installed];
+        let counts = [
+            cluster.answered,
+            cluster.read,
+            cluster.leaders,
+            cluster.installed,
+        ];
         sums.iter_mut().zip(counts).for_each(|(sum, n)| *sum += n);
     }
     sums
 }
 
 #[test]
-fn replicas_agree_in_a_storm_and_make_progress_after_it() {
-    let [answered, read, leaders, installed] = storms(150, None);
+fn replicas_agree_under_faults_and_make_progress_afterwards() {
+    let [answered, read, leaders, installed] = run_seeds(150, None);
     assert!(
         leaders > 300 && answered > 3_000 && read > 1_000 && installed > 300,
-        "{leaders} leaders, {answered} answers, {read} reads, {installed} snapshots: hardly a storm"
+        "too little coverage: {leaders} leaders, {answered} writes, {read} reads, \
+         {installed} snapshots"
     );
 }
 
-/// What the first storm says that suffers from the bug.
-fn broken_by(bug: Bug) -> String {
-    let Err(panic) = std::panic::catch_unwind(|| storms(150, Some(bug))) else {
-        return "nothing is broken".to_owned();
+/// Returns the panic message of the first seed that fails with `bug` injected.
+fn first_failure(bug: Bug) -> String {
+    let Err(panic) = std::panic::catch_unwind(|| run_seeds(150, Some(bug))) else {
+        return "no seed failed".to_owned();
     };
-    *panic.downcast().expect("all say what is wrong")
+    *panic
+        .downcast()
+        .expect("every panic has a formatted message")
 }
 
-/// Each has to be caught by what it breaks: another panic is no catch.
+/// Each bug must fail the expected assertion. Any other panic counts as a miss.
 #[test]
-fn a_storm_finds_planted_bugs() {
+fn injected_bugs_fail_the_expected_assertion() {
     let bugs = [
         (
             Bug::Phase1PicksArbitraryValue,
@@ -481,12 +491,12 @@ fn a_storm_finds_planted_bugs() {
             Bug::ReadConfirmedByOnePeerTwice,
             "contract ReadsAreConfirmedByAQuorum",
         ),
-        (Bug::ReadNamesItsIndex, "a read sees another state"),
+        (Bug::ReadNamesItsIndex, "a read's result differs"),
     ];
-    let told = bugs.map(|(bug, catch)| (bug.card().name, catch, broken_by(bug)));
-    let missed = told
+    let results = bugs.map(|(bug, expected)| (bug.card().name, expected, first_failure(bug)));
+    let missed = results
         .iter()
-        .filter(|(_, catch, told)| !told.starts_with(catch));
+        .filter(|(_, expected, message)| !message.starts_with(expected));
     let missed: Vec<_> = missed.collect();
     assert!(missed.is_empty(), "{missed:#?}");
 }

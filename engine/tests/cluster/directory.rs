@@ -9,14 +9,14 @@ use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Directory {
     pub files: BTreeMap<FileName, Vec<u8>>,
-    /// The most bytes in all files together. A file takes space for its whole length.
+    /// The limit on the total length of all files, in bytes.
     pub capacity: Option<usize>,
-    /// Reads fail for files whose name starts with this.
+    /// Reads fail for files whose name has this prefix.
     pub unreadable: Option<&'static str>,
 }
 
 impl Directory {
-    /// Reads a real directory.
+    /// Loads a directory from the real file system.
     pub fn load(path: &Path) -> Self {
         let entries = std::fs::read_dir(path).expect("the fixture exists");
         let files = entries.map(|entry| {
@@ -31,7 +31,7 @@ impl Directory {
         }
     }
 
-    /// Writes a real directory.
+    /// Writes the files to a directory of the real file system.
     pub fn store(&self, path: &Path) {
         std::fs::create_dir_all(path).expect("the folder can be created");
         for (name, bytes) in &self.files {
@@ -39,7 +39,7 @@ impl Directory {
         }
     }
 
-    /// The names that start with `prefix`, in ascending order.
+    /// Returns the file names that start with `prefix`, in ascending order.
     pub fn names(&self, prefix: &str) -> Vec<FileName> {
         let names = self.files.keys().copied();
         names
@@ -47,12 +47,12 @@ impl Directory {
             .collect()
     }
 
-    /// The content of a file that must exist.
+    /// Returns the content of a file that must exist.
     pub fn file(&mut self, name: FileName) -> &mut Vec<u8> {
         self.files.get_mut(&name).expect("the file exists")
     }
 
-    /// The bytes in all files together.
+    /// Returns the total length of all files, in bytes.
     pub fn used(&self) -> usize {
         self.files.values().map(Vec::len).sum()
     }
@@ -109,7 +109,7 @@ impl Directory {
         if growth > 0
             && self
                 .capacity
-                .is_some_and(|most| self.used() + growth > most)
+                .is_some_and(|limit| self.used() + growth > limit)
         {
             return Err(DiskError::NoSpace);
         }

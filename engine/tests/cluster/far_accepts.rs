@@ -1,4 +1,4 @@
-//! Accepts far ahead of a hole never keep a majority from electing a leader.
+//! An accept far beyond a gap in the log never prevents a majority from electing a leader.
 
 use synod_engine::command::Value;
 use synod_engine::effects::Effects;
@@ -12,11 +12,11 @@ use synod_engine::time::Now;
 
 use crate::harness::{ballot, config, lone_follower};
 
-/// More slots ahead than a candidate believes of a page of a promise.
+/// A slot further from the start of a promise page than message validation allows.
 const FAR: Slot = Slot(3 << 20);
 
 #[test]
-fn a_lagging_acceptor_and_a_lagging_candidate_elect_a_leader() {
+fn lagging_acceptor_and_lagging_candidate_elect_a_leader() {
     let mut cluster = lone_follower();
     let accept = Message::Accept {
         ballot: ballot(1, 0),
@@ -24,18 +24,18 @@ fn a_lagging_acceptor_and_a_lagging_candidate_elect_a_leader() {
         value: Value::noop(),
         chosen_below: FAR,
     };
-    let answers = cluster.inject(0, 1, &accept);
+    let replies = cluster.inject(0, 1, &accept);
     // Only node 2 can win: the pre-votes of node 1 are lost.
-    cluster.loses = |from, _, message| from.0 == 1 && matches!(message, Message::Canvass { .. });
+    cluster.drops = |from, _, message| from.0 == 1 && matches!(message, Message::Canvass { .. });
     cluster.start(2);
     assert_eq!(cluster.get("k"), Some(Vec::new()));
     let accepted = |message: &Message| matches!(message, Message::Accepted { .. });
-    assert!(!answers.iter().any(accepted), "{answers:?}");
+    assert!(!replies.iter().any(accepted), "{replies:?}");
 }
 
 /// Release 0.1.0 could write such a log.
 #[test]
-fn a_far_accept_in_the_log_is_reported_in_pages_that_the_candidate_believes() {
+fn distant_accept_in_the_log_is_reported_in_valid_promise_pages() {
     let fx = &mut Effects::default();
     let mut boot = |node, records| {
         let recovered = Recovered {

@@ -21,15 +21,16 @@ fn with_capacity(config: impl Fn(u8) -> Config, bytes: usize) -> (Cluster, Sessi
     (cluster, session)
 }
 
-/// Writes 1 KiB of the byte `sequence` to one of `keys` keys. Returns whether that was acknowledged.
+/// Writes 1 KiB of the byte `sequence` to one of `keys` keys. Returns whether the write succeeded.
 fn put(cluster: &mut Cluster, session: SessionId, sequence: u64, keys: u64) -> bool {
     let key = (sequence % keys).to_string();
     let (key, value) = (key.as_bytes(), &[sequence as u8; KIB][..]);
-    let outcome = cluster.ask(&write(session, sequence, Operation::Put { key, value }));
+    let outcome =
+        cluster.send_with_retries(&write(session, sequence, Operation::Put { key, value }));
     matches!(outcome, Some(Outcome::Done { .. }))
 }
 
-/// Checks that every key has the value of the last of `writes` puts.
+/// Checks that each key holds its latest value after `writes` calls of [`put`].
 fn assert_values(cluster: &mut Cluster, writes: u64, keys: u64) {
     for sequence in writes.saturating_sub(keys)..writes {
         let value = cluster.get(&(sequence % keys).to_string());
@@ -38,13 +39,13 @@ fn assert_values(cluster: &mut Cluster, writes: u64, keys: u64) {
 }
 
 #[test]
-fn a_log_of_many_times_the_disk_size_is_compacted_without_being_due() {
+fn disk_pressure_compacts_the_log_without_scheduled_snapshots() {
     for nodes in [1, 2, 3] {
         let config = |node| Config {
             nodes,
             ..config(node)
         };
-        // Twice the state of 40 KiB, and a margin.
+        // The capacity is twice the 40 KiB state, plus a margin.
         let (mut cluster, session) = with_capacity(config, 128 * KIB);
         for sequence in 0..600 {
             assert!(put(&mut cluster, session, sequence, 40), "{sequence}");
@@ -55,8 +56,8 @@ fn a_log_of_many_times_the_disk_size_is_compacted_without_being_due() {
 }
 
 #[test]
-fn a_follower_that_is_not_heard_keeps_room_to_catch_up() {
-    // Its peers send it a snapshot, or have none and send it their log.
+fn follower_whose_messages_are_lost_keeps_space_to_catch_up() {
+    // The follower catches up from a snapshot, or from the log if snapshots are disabled.
     for snapshot_slots in [16, 0] {
         let config = |node| Config {
             snapshot_slots,
@@ -68,14 +69,14 @@ fn a_follower_that_is_not_heard_keeps_room_to_catch_up() {
             match sequence {
                 1 => cluster.kill(2),
                 300 => {
-                    cluster.loses = |from, _, _| from.0 == 2;
+                    cluster.drops = |from, _, _| from.0 == 2;
                     cluster.start(2);
                 }
                 _ => {}
             }
             assert!(put(&mut cluster, session, sequence, 40), "{sequence}");
         }
-        cluster.loses = |_, _, _| false;
+        cluster.drops = |_, _, _| false;
         cluster.kill(0);
         assert!(put(&mut cluster, session, 600, 40), "{snapshot_slots}");
         (1..3).for_each(|node| cluster.start(node));
@@ -84,7 +85,7 @@ fn a_follower_that_is_not_heard_keeps_room_to_catch_up() {
 }
 
 #[test]
-fn a_state_that_outgrows_the_disk_is_refused_and_stays_readable() {
+fn writes_that_outgrow_the_disk_are_refused_and_reads_continue() {
     let (mut cluster, session) = with_capacity(config, 256 * KIB);
     let refused = (0..1000).find(|sequence| !put(&mut cluster, session, *sequence, 1000));
     let writes = refused.expect("the state cannot grow beyond the disk");
@@ -99,7 +100,7 @@ fn a_state_that_outgrows_the_disk_is_refused_and_stays_readable() {
 }
 
 #[test]
-fn a_leader_whose_disk_is_too_small_hands_over() {
+fn leader_with_a_full_disk_is_replaced() {
     let (mut cluster, session) = with_capacity(config, 100_000 * KIB);
     cluster.machines[0].directory.capacity = Some(100 * KIB);
     for sequence in 0..200 {
@@ -108,7 +109,7 @@ fn a_leader_whose_disk_is_too_small_hands_over() {
 }
 
 #[test]
-fn a_node_boots_on_a_disk_that_others_have_filled() {
+fn node_boots_on_a_full_disk() {
     let (mut cluster, session) = with_capacity(config, 100_000 * KIB);
     for sequence in 0..60 {
         assert!(put(&mut cluster, session, sequence, 4));

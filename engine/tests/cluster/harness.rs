@@ -16,7 +16,7 @@ use synod_port::files::Bytes;
 
 use crate::directory::Directory;
 
-/// The settings of a node of three, with small segments and no automatic snapshots.
+/// Returns the configuration of one node of three, with small segments and no automatic snapshots.
 pub fn config(node: u8) -> Config {
     Config {
         segment_bytes: 4096,
@@ -44,8 +44,8 @@ pub struct Machine {
 #[derive(Clone)]
 pub struct Cluster {
     pub machines: Vec<Machine>,
-    /// Returns true for the messages (sender, receiver, content) that the network loses.
-    pub loses: fn(NodeId, NodeId, &Message) -> bool,
+    /// Returns whether the network drops a message, given its sender, recipient and content.
+    pub drops: fn(NodeId, NodeId, &Message) -> bool,
     /// Every frame that a node or the client has sent.
     pub frames: Vec<Bytes>,
     now: Mono,
@@ -55,7 +55,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A new cluster with all nodes started.
+    /// Formats the disks of a new cluster and starts all nodes.
     pub fn format(config: impl Fn(u8) -> Config) -> Self {
         Self::open(&config, |node| Directory {
             files: Node::<KeyValue, ()>::format(&config(node))
@@ -65,7 +65,7 @@ impl Cluster {
         })
     }
 
-    /// A cluster with all nodes started on existing directories.
+    /// Starts all nodes on existing directories.
     pub fn open(config: impl Fn(u8) -> Config, directory: impl Fn(u8) -> Directory) -> Self {
         let machine = |node| Machine {
             config: config(node),
@@ -76,7 +76,7 @@ impl Cluster {
         };
         let mut cluster = Self {
             machines: (0..config(0).nodes).map(machine).collect(),
-            loses: |_, _, _| false,
+            drops: |_, _, _| false,
             frames: Vec::new(),
             now: Mono(0),
             pending: VecDeque::new(),
@@ -86,7 +86,7 @@ impl Cluster {
         cluster
     }
 
-    /// Kills the node, if it runs, and starts it. Its boot proceeds when the cluster runs.
+    /// Starts the node, killing it first if it is running. It boots during the next [`Self::run`].
     pub fn start(&mut self, index: usize) {
         self.kill(index);
         let machine = &mut self.machines[index];
@@ -103,7 +103,7 @@ impl Cluster {
         self.pending.retain(|(owner, _)| *owner != index);
     }
 
-    /// Gives one input to the node, if it runs.
+    /// Passes one input to the node, unless the node is down.
     pub fn step(&mut self, index: usize, input: Input<'_>) {
         let now = Now {
             mono: self.now,
@@ -142,7 +142,7 @@ impl Cluster {
         match output {
             Output::Send { to, bytes } => {
                 let (_, message) = message::decode(&bytes).expect("nodes send valid frames");
-                if !(self.loses)(from, to, &message) {
+                if !(self.drops)(from, to, &message) {
                     self.step(
                         to.0.into(),
                         Input::Message {
@@ -173,7 +173,7 @@ impl Cluster {
         }
     }
 
-    /// Delivers a message in the name of the peer `from`, and returns the messages that follow at once.
+    /// Delivers a message as if peer `from` had sent it, and returns the immediate responses.
     pub fn inject(&mut self, from: u8, to: usize, message: &Message) -> Vec<Message> {
         let (from, cluster) = (NodeId(from), self.machines[to].config.peer_cluster());
         let bytes = message::encode(&mut Vec::new(), cluster, from, Incarnation(1), message);
@@ -211,7 +211,7 @@ impl Cluster {
     }
 
     /// Retries a request at each node in turn. Returns `None` after about ten virtual seconds.
-    pub fn ask(&mut self, request: &Request) -> Option<Outcome> {
+    pub fn send_with_retries(&mut self, request: &Request) -> Option<Outcome> {
         for _ in 0..500 {
             for index in 0..self.machines.len() {
                 match self.send(index, request) {
@@ -226,7 +226,7 @@ impl Cluster {
 
     /// Opens a session.
     pub fn register(&mut self) -> SessionId {
-        match self.ask(&Request::Register { nonce: 1 }) {
+        match self.send_with_retries(&Request::Register { nonce: 1 }) {
             Some(Outcome::Registered(session)) => session,
             other => panic!("the registration ended with {other:?}"),
         }
@@ -235,18 +235,21 @@ impl Cluster {
     /// Appends `suffix` to the value of `key` and waits for the acknowledgement.
     pub fn append(&mut self, session: SessionId, sequence: u64, key: &str, suffix: &[u8]) {
         let key = key.as_bytes();
-        let outcome = self.ask(&write(session, sequence, Operation::Append { key, suffix }));
+        let outcome =
+            self.send_with_retries(&write(session, sequence, Operation::Append { key, suffix }));
         assert!(
             matches!(outcome, Some(Outcome::Done { .. })),
             "request {sequence} ended with {outcome:?}"
         );
     }
 
-    /// Reads the value of `key`; an absent key reads as empty. `None` if the cluster does not answer.
+    /// Reads `key`. An absent key reads as empty. Returns `None` if the cluster does not reply.
     pub fn get(&mut self, key: &str) -> Option<Vec<u8>> {
         let key = key.as_bytes();
         let (nonce, operation) = (2, encoded(Operation::Get { key }));
-        let Outcome::Read { result, .. } = self.ask(&Request::Read { nonce, operation })? else {
+        let Outcome::Read { result, .. } =
+            self.send_with_retries(&Request::Read { nonce, operation })?
+        else {
             panic!("a read got the reply of another request");
         };
         let Some(Returned::Value(value)) = Returned::decode(&result) else {
@@ -255,14 +258,14 @@ impl Cluster {
         Some(value.unwrap_or_default().to_vec())
     }
 
-    /// The corruption that the node is repairing, if any.
-    pub fn repairs(&self, index: usize) -> Option<Halt> {
+    /// Returns the corruption that the node is repairing, if any.
+    pub fn pending_repair(&self, index: usize) -> Option<Halt> {
         let node = self.machines[index].node.as_ref();
-        node.expect("the node runs").repairs()
+        node.expect("the node is running").repairs()
     }
 }
 
-/// A cluster of three in which only node 1 runs. The test plays its peers.
+/// Returns a cluster of three in which only node 1 runs. The test injects its peers' messages.
 pub fn lone_follower() -> Cluster {
     let mut cluster = Cluster::format(config);
     cluster.kill(0);
@@ -271,7 +274,7 @@ pub fn lone_follower() -> Cluster {
     cluster
 }
 
-/// The ballot of `node` in `round`.
+/// Returns the ballot of `node` in `round`.
 pub const fn ballot(round: u64, node: u8) -> Ballot {
     Ballot {
         round,
@@ -279,7 +282,7 @@ pub const fn ballot(round: u64, node: u8) -> Ballot {
     }
 }
 
-/// The request of a client that has received all earlier replies of its session.
+/// Builds a write request from a client that has received all earlier replies of its session.
 pub fn write(session: SessionId, sequence: u64, operation: Operation<'_>) -> Request {
     Request::Apply {
         session,

@@ -1,4 +1,4 @@
-//! Tests of whole clusters, through the public API alone.
+//! Tests of whole clusters that use only the public API.
 
 mod directory;
 mod far_accepts;

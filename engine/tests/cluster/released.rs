@@ -34,8 +34,8 @@ fn open(state: &str) -> Cluster {
     })
 }
 
-/// Checks the stored value and session, then that the cluster takes a new write.
-fn assert_whole(cluster: &mut Cluster) {
+/// Checks the stored value and session, and that the cluster accepts a new write.
+fn assert_no_write_lost(cluster: &mut Cluster) {
     let mut expected: Vec<u8> = (0..WRITES).collect();
     assert_eq!(cluster.get("k"), Some(expected.clone()));
     // The session is restored, so a retry of the last request is not executed again.
@@ -50,12 +50,12 @@ fn every_quorum_of_released_directories_holds_every_write() {
     for absent in 0..3 {
         let mut cluster = open("running");
         cluster.kill(absent);
-        assert_whole(&mut cluster);
+        assert_no_write_lost(&mut cluster);
     }
 }
 
 #[test]
-fn a_released_promise_is_kept() {
+fn promise_written_by_the_release_is_honoured() {
     let mut cluster = open("running");
     cluster.get("k");
     let frames = cluster.frames.iter();
@@ -69,25 +69,25 @@ fn a_released_promise_is_kept() {
 }
 
 #[test]
-fn a_released_older_snapshot_and_its_log_replace_the_newest_snapshot() {
+fn corrupt_released_snapshot_falls_back_to_the_older_snapshot_and_log() {
     let mut cluster = open("running");
     for machine in &mut cluster.machines {
         let newest = machine.directory.names("snap-").pop();
         machine.directory.file(newest.expect("each node has two"))[600] ^= 1;
     }
-    assert_whole(&mut cluster);
+    assert_no_write_lost(&mut cluster);
 }
 
 #[test]
-fn a_repair_that_the_release_began_is_completed() {
+fn repair_started_by_the_release_completes() {
     let mut cluster = open("repairing");
     cluster.run(1);
-    assert!(cluster.repairs(2).is_some());
+    assert!(cluster.pending_repair(2).is_some());
     cluster.run(3000);
-    assert_eq!(cluster.repairs(2), None);
+    assert_eq!(cluster.pending_repair(2), None);
     cluster.kill(0);
     cluster.start(2);
-    assert_whole(&mut cluster);
+    assert_no_write_lost(&mut cluster);
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn released_frames_decode_and_encode_to_the_same_bytes() {
     }
 }
 
-/// The fixture has all 14 kinds of peer message, all 3 of request and 4 of reply.
+/// The fixture has all 14 kinds of peer message, all 3 kinds of request, and 4 kinds of reply.
 const FRAME_KINDS: usize = 21;
 
 #[test]
@@ -150,7 +150,7 @@ fn write_fixtures() {
         cluster.run(100);
     }
     // Every node accepts the last write, and none learns that it is chosen.
-    cluster.loses = |_, _, message| matches!(message, Message::Accepted { .. });
+    cluster.drops = |_, _, message| matches!(message, Message::Accepted { .. });
     let (key, suffix) = (&b"k"[..], &[WRITES - 1][..]);
     let last = write(
         SESSION,
@@ -168,14 +168,14 @@ fn write_fixtures() {
     directory.file(segments[segments.len() - 2])[600] ^= 1;
     repairing.start(2);
     repairing.run(100);
-    assert!(repairing.repairs(2).is_some());
+    assert!(repairing.pending_repair(2).is_some());
     store(&repairing, "repairing");
 
     // The leader misses an election, so that it is rejected and resigns.
-    cluster.loses = |_, to, _| to.0 == 1;
+    cluster.drops = |_, to, _| to.0 == 1;
     cluster.step(0, Input::Campaign);
     cluster.run(1);
-    cluster.loses =
+    cluster.drops =
         |from, to, message| from.0 != 1 && to.0 == 1 && !matches!(message, Message::Reject { .. });
     cluster.run(100);
     cluster.get("k");

@@ -7,7 +7,8 @@ use crate::harness::{Cluster, config};
 
 const WRITES: u8 = 40;
 
-/// A stopped cluster that has acknowledged `WRITES` appends to `k`. With `snapshots`, each node has two.
+/// Returns a stopped cluster that has acknowledged `WRITES` appends to `k`. With `snapshots`, each
+/// node has two snapshots.
 fn stopped(config: impl Fn(u8) -> Config, snapshots: bool) -> Cluster {
     let mut cluster = Cluster::format(config);
     let (session, nodes) = (cluster.register(), cluster.machines.len());
@@ -21,11 +22,12 @@ fn stopped(config: impl Fn(u8) -> Config, snapshots: bool) -> Cluster {
     cluster
 }
 
-fn assert_whole(cluster: &mut Cluster) {
+fn assert_no_write_lost(cluster: &mut Cluster) {
     assert_eq!(cluster.get("k"), Some((0..WRITES).collect()));
 }
 
-/// Nodes 0 and 1 boot while reads of `files` fail, and begin repairs that no leader can end.
+/// Boots nodes 0 and 1 while reads of `files` fail. Both start repairs, which no leader can
+/// complete because there is no quorum. The files are readable again on return.
 fn majority_repairs(files: &'static str, snapshots: bool) -> Cluster {
     let mut cluster = stopped(config, snapshots);
     for node in 0..2 {
@@ -34,7 +36,7 @@ fn majority_repairs(files: &'static str, snapshots: bool) -> Cluster {
     }
     cluster.run(10_000);
     for node in 0..2 {
-        assert!(cluster.repairs(node).is_some(), "{files}");
+        assert!(cluster.pending_repair(node).is_some(), "{files}");
         cluster.machines[node].directory.unreadable = None;
     }
     cluster
@@ -48,28 +50,31 @@ const UNREADABLE: [(&str, bool); 4] = [
 ];
 
 #[test]
-fn a_majority_recovers_when_its_files_become_readable() {
+fn majority_recovers_when_its_files_become_readable() {
     for (files, snapshots) in UNREADABLE {
         let mut cluster = majority_repairs(files, snapshots);
-        assert_whole(&mut cluster);
+        assert_no_write_lost(&mut cluster);
         (0..2).for_each(|node| cluster.start(node));
-        assert_whole(&mut cluster);
+        assert_no_write_lost(&mut cluster);
     }
 }
 
 #[test]
-fn the_next_boot_reads_the_old_log_again() {
+fn restart_rereads_a_log_that_was_unreadable() {
     for (files, snapshots) in UNREADABLE {
         let mut cluster = majority_repairs(files, snapshots);
         (0..2).for_each(|node| cluster.start(node));
         cluster.run(0);
-        assert_eq!([cluster.repairs(0), cluster.repairs(1)], [None; 2]);
-        assert_whole(&mut cluster);
+        assert_eq!(
+            [cluster.pending_repair(0), cluster.pending_repair(1)],
+            [None; 2]
+        );
+        assert_no_write_lost(&mut cluster);
     }
 }
 
 #[test]
-fn a_corrupt_majority_repairs_itself_after_further_crashes() {
+fn corrupt_majority_completes_its_repair_despite_crashes() {
     let mut cluster = stopped(config, false);
     for (node, segment) in [(0, 0), (1, 3)] {
         let directory = &mut cluster.machines[node].directory;
@@ -79,20 +84,20 @@ fn a_corrupt_majority_repairs_itself_after_further_crashes() {
         for node in 0..2 {
             cluster.start(node);
             cluster.run(100);
-            assert!(cluster.repairs(node).is_some());
+            assert!(cluster.pending_repair(node).is_some());
             cluster.kill(node);
         }
     }
     (0..2).for_each(|node| cluster.start(node));
-    assert_whole(&mut cluster);
+    assert_no_write_lost(&mut cluster);
 }
 
-/// The removal of the old files is lost, and so is the snapshot that replaced them.
+/// The removal of the old segments is undone, and the snapshot that replaced them is lost.
 #[test]
-fn the_old_log_is_not_trusted_after_a_completed_repair() {
+fn old_log_is_not_trusted_after_a_completed_repair() {
     let mut cluster = majority_repairs("log-00000002", false);
     let old = cluster.machines[0].directory.clone();
-    assert_whole(&mut cluster);
+    assert_no_write_lost(&mut cluster);
     (0..3).for_each(|node| cluster.kill(node));
     let directory = &mut cluster.machines[0].directory;
     for snapshot in directory.names("snap-") {
@@ -104,11 +109,11 @@ fn the_old_log_is_not_trusted_after_a_completed_repair() {
     }
     cluster.start(0);
     cluster.run(100);
-    assert!(cluster.repairs(0).is_some());
+    assert!(cluster.pending_repair(0).is_some());
 }
 
 #[test]
-fn a_lone_node_reports_unreadable_files_as_such_and_starts_later() {
+fn single_node_halts_on_read_errors_and_restarts_once_they_clear() {
     for files in ["log-", "snap-"] {
         let lone = |node| Config {
             nodes: 1,
@@ -121,6 +126,6 @@ fn a_lone_node_reports_unreadable_files_as_such_and_starts_later() {
         assert_eq!(cluster.machines[0].halt, Some(Halt::Unreadable), "{files}");
         cluster.machines[0].directory.unreadable = None;
         cluster.start(0);
-        assert_whole(&mut cluster);
+        assert_no_write_lost(&mut cluster);
     }
 }

@@ -1,4 +1,5 @@
-//! A command or record of a newer version halts the node. It is never skipped or treated as corruption.
+//! A command or record from a newer version halts the node. It is never skipped or treated as
+//! corruption.
 
 use synod_engine::codec::command::BatchBuilder;
 use synod_engine::command::Value;
@@ -30,7 +31,7 @@ fn assert_halted(cluster: &Cluster, detail: &str) {
 }
 
 #[test]
-fn an_unknown_or_truncated_command_halts_the_node() {
+fn unknown_or_truncated_command_halts_the_node() {
     let origin = Origin {
         node: NodeId(0),
         incarnation: Incarnation(1),
@@ -53,13 +54,13 @@ fn an_unknown_or_truncated_command_halts_the_node() {
 }
 
 #[test]
-fn an_unknown_record_halts_the_node_and_leaves_its_files_alone() {
+fn unknown_record_halts_the_node_without_changing_its_files() {
     for corrupt_header in [false, true] {
         let mut cluster = commit(Value::noop());
         let directory = &mut cluster.machines[1].directory;
         let segment = directory.file(directory.names("log-")[0]);
         segment[100] ^= u8::from(corrupt_header);
-        // Change the kind of the first record of sector 1 in segment 1, and renew the checksum.
+        // Change the kind of the first record in sector 1 of segment 1, and recompute the checksum.
         let sector = &mut segment[512..1024];
         sector[28 + 4] = 99;
         let placed = [&1u64.to_le_bytes()[..], &1u32.to_le_bytes(), &sector[4..]].concat();
