@@ -8,22 +8,27 @@ use clap::{Parser, Subcommand};
 // Links the built-in engines and scenarios.
 use synod_sim as _;
 
-mod bench;
 mod browser;
 mod cargo;
-mod check_isolation;
 mod ci;
-mod diskless_bugs;
-mod explore;
-mod golden;
 mod harness_template;
-mod model_check;
 mod mutants;
 mod pgo;
-mod published_bugs;
 mod subjects;
 mod suite_weights;
 mod tidy;
+
+#[path = "../sim/src"]
+mod sim {
+    pub mod bench;
+    pub mod check_isolation;
+    pub mod diskless_bugs;
+    pub mod explore;
+    pub mod golden;
+    pub mod model_check;
+    pub mod published_bugs;
+}
+use sim::*;
 
 /// What is measured here is what ships, so with the allocator of the `synod` command.
 #[global_allocator]
