@@ -77,16 +77,18 @@ pub(crate) fn failure_summary(
         Suspects::of_violation(log, mentions)
     };
 
+    let causes = causes::select(log, &suspects);
+
     let mut out = format!("  at       event #{}, {} s", last.number, last.time);
     match anomaly {
         Some(anomaly) => out.push_str(&format!(": {anomaly}\n")),
-        None if !suspects.has_trigger => out.push('\n'),
+        None if !suspects.has_trigger || !causes.contains(&(log.len() - 1)) => out.push('\n'),
         None => out.push_str(&format!(": {}\n", rows::shortened(&last.text))),
     }
     out.extend(scenario.map(scenario::describe));
     out.push_str(&section(
         &format!("Events that led to the failure{}", suspects.caption()),
-        rows::render(log, &causes::select(log, &suspects)),
+        rows::render(log, &causes),
     ));
     if is_stall {
         out.push_str(&stall::activity_section(log, &suspects));
@@ -121,7 +123,7 @@ fn is_check_of_final_state(record: &RunRecord, mentions: &Mentions, last: &Line)
 }
 
 /// Formats a heading with indented rows. Returns an empty string if there are no rows.
-fn section(heading: &str, rows: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+pub(crate) fn section(heading: &str, rows: impl IntoIterator<Item = impl AsRef<str>>) -> String {
     let indented = |row: &str| format!("  {row}\n");
     let body: String = rows.into_iter().map(|row| indented(row.as_ref())).collect();
     if body.is_empty() {
@@ -138,7 +140,7 @@ fn next_commands(replay: &str, filter: &Narrow, last: &Line, is_whole_log: bool)
     }
     let recent_purpose = format!("the last {RECENT_EVENTS} events");
     let commands = [
-        (&filter.options()[..], "every event that involves it"),
+        (&filter.options()[..], "all events that match this filter"),
         (&recent, &recent_purpose),
         (" -v", "the event log; -vv adds messages and fsyncs"),
         (" --out DIR", "write the HTML report and other files"),

@@ -21,6 +21,8 @@ use super::suspects::Suspects;
 const SLOT_STEP_ROWS: usize = 10;
 /// The row limit for the messages about all slots together.
 const SLOT_MESSAGE_ROWS: usize = 12;
+/// The row limit for the fsyncs and disk errors that follow the accepts.
+const FSYNC_ROWS: usize = 6;
 /// The row limit for the elections.
 const BALLOT_ROWS: usize = 8;
 /// The row limit for the crashes and recoveries of the suspect, and separately of its peers.
@@ -49,7 +51,11 @@ pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
     }
     selected.extend(suspects.operations.iter().flat_map(Operation::events));
     if suspects.has_trigger {
-        selected.extend(log.len().checked_sub(1));
+        // A check that runs after a whole step can fail at an unrelated event.
+        let is_related = |last: &usize| {
+            replica.is_empty() || suspects.is_about_result || log[*last].involves(replica)
+        };
+        selected.extend(log.len().checked_sub(1).filter(is_related));
         selected.extend(last_input(log, replica));
     } else {
         selected.extend(last_progress(log, replica));
@@ -68,7 +74,7 @@ pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
     selected.extend(absences(log));
     let ballots = ballots(log, suspects, &selected);
     let fsyncs = fsyncs_after_accepts(log, suspects, &selected);
-    selected.extend(trim(log, fsyncs, MINOR_ROWS));
+    selected.extend(trim(log, fsyncs, FSYNC_ROWS));
     selected.extend(trim(log, elections(log, &ballots, replica), BALLOT_ROWS));
     selected.extend(disruptions(log, start, replica));
     selected.extend(faults(log, start, &selected));
@@ -82,7 +88,7 @@ pub(super) fn select(log: &[Line], suspects: &Suspects) -> BTreeSet<usize> {
     selected
 }
 
-/// Returns who accepted and committed `slot`, and what `replica` and the clients did with it.
+/// Returns the accepts and commits of `slot`, its execution at `replica`, and its replies.
 fn slot_steps(log: &[Line], slot: u64, replica: &str) -> Vec<usize> {
     let of_slot = |line: &Line| line.covers(slot) && line.about.nodes.len() == 1;
     let mut seen = BTreeSet::new();
@@ -212,34 +218,28 @@ fn elections(log: &[Line], ballots: &BTreeSet<BallotPair>, replica: &str) -> Vec
     positions(log, 0, is_election).collect()
 }
 
-/// Returns, for each selected accept, the event that decided whether it became durable: its
-/// replica's next fsync, disk error or crash. A successful fsync is included only if the
-/// failure is about what is on disk.
+/// Returns the disk errors that closely follow each selected accept at its replica. If the failure
+/// is about the disks, the fsyncs are included too.
 fn fsyncs_after_accepts(
     log: &[Line],
     suspects: &Suspects,
     selected: &BTreeSet<usize>,
 ) -> Vec<usize> {
-    let outcome_of = |&accept: &usize| {
-        let acceptor = log[accept].actor()?;
-        let decides = |line: &Line| {
-            line.is_step_of(acceptor, &["sync", "disk-error"])
-                || line.involves(acceptor) && line.new_status() == Some("down")
+    let mut found = BTreeSet::new();
+    for &accept in selected {
+        let (LineKind::Accept, Some(acceptor)) = (log[accept].kind(), log[accept].actor()) else {
+            continue;
         };
-        // An fsync of another file can come in between, and a failed one can persist some sectors.
-        let next: Vec<usize> = positions(log, accept, decides).take(3).collect();
-        let error = next
-            .iter()
-            .find(|&&at| log[at].kind() == LineKind::DiskError);
-        let outcome = *error.or(next.first())?;
-        let is_routine = log[outcome].kind() == LineKind::FileSync;
-        (!is_routine || suspects.mentions.is_about_disk).then_some(outcome)
-    };
-    let accepts = selected
-        .iter()
-        .filter(|&&at| log[at].kind() == LineKind::Accept);
-    let outcomes: BTreeSet<usize> = accepts.filter_map(outcome_of).collect();
-    outcomes.into_iter().collect()
+        // The event log does not say which fsync covers an accept, and one of another file can
+        // come first.
+        let is_disk_event = |line: &Line| line.is_step_of(acceptor, &["sync", "disk-error"]);
+        let next = positions(log, accept, is_disk_event).take(3);
+        found.extend(next.enumerate().filter_map(|(nth, position)| {
+            let is_error = log[position].kind() == LineKind::DiskError;
+            (is_error || suspects.mentions.is_about_disk && nth < 2).then_some(position)
+        }));
+    }
+    found.into_iter().collect()
 }
 
 /// Returns the crashes, data losses and recoveries from position `start` on. For `replica`, the

@@ -67,7 +67,9 @@ impl Mentions {
             let is_file = word.contains('-') && word.ends_with(|c: char| c.is_ascii_digit());
             add_new(&mut found.replicas, is_replica(word).then(|| word.into()));
             add_new(&mut found.ballots, ballot(word));
-            add_new(&mut found.values, workload_value(word).map(str::to_owned));
+            // A list of appended values is a read's result, and its first value is not special.
+            let value = workload_value(word).filter(|_| !word.contains(';'));
+            add_new(&mut found.values, value.map(str::to_owned));
             add_new(&mut found.events, event);
             add_new(&mut found.files, is_file.then(|| word.to_owned()));
             found.is_about_disk |= ["durable", "disk"].contains(&word);
@@ -130,7 +132,8 @@ impl Suspects {
         let actor = last
             .and_then(LineExt::actor)
             .filter(|name| is_replica(name));
-        let is_about_result = mentions.key.is_some() || actor.is_none();
+        let is_about_result =
+            mentions.key.is_some() || actor.is_none() && mentions.replicas.is_empty();
         let end = log.len().checked_sub(1).filter(|_| is_about_result);
         let failed_operation = end.and_then(|end| Operation::ending_at(log, end));
         let server = failed_operation.and_then(|operation| operation.server(log));
