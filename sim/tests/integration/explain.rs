@@ -1,24 +1,24 @@
-//! What `explain` says of moments can be looked up, and tried again.
+//! Tests the JSON output of `synod explain`.
 
 use std::process::Command;
 
 use serde_json::Value;
 
-/// The JSON that a command prints, and its exit status.
+/// Runs `synod` and returns its JSON output and exit status.
 fn json(words: &[&str]) -> (Value, Option<i32>) {
     let output = Command::new(env!("CARGO_BIN_EXE_synod"))
         .args(words)
         .args(["--format", "json", "--no-progress"])
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .output()
-        .expect("it can be started");
-    let text = String::from_utf8(output.stdout).expect("it is text");
+        .expect("the command starts");
+    let text = String::from_utf8(output.stdout).expect("the output is UTF-8");
     let value = serde_json::from_str(&text).unwrap_or_else(|error| panic!("{error}: {text}"));
     (value, output.status.code())
 }
 
 #[test]
-fn every_moment_is_one_at_which_the_run_can_go_another_way() {
+fn checkpoints_are_ordered_and_precede_the_last_event() {
     for name in [
         "accept-below-promise",
         "commit-over-hole",
@@ -27,14 +27,16 @@ fn every_moment_is_one_at_which_the_run_can_go_another_way() {
         let file = format!("tests/reproducers/{name}.toml");
         let (run, status) = json(&["replay", &file]);
         assert_eq!(status, Some(1));
-        let events = run["events"].as_u64().expect("a count");
+        let events = run["events"].as_u64().expect("the event count is a number");
         let (why, status) = json(&["explain", &file, "--budget", "2"]);
         assert_eq!(status, Some(0));
-        let moments = why["bake_in"].as_array().expect("moments");
+        let moments = why["bake_in"]
+            .as_array()
+            .expect("the checkpoints are an array");
         assert!(!moments.is_empty(), "{name}");
-        let of = |moment: &Value, key: &str| moment[key].as_u64().expect("a number");
+        let of = |moment: &Value, key: &str| moment[key].as_u64().expect("the field is a number");
         for moment in moments {
-            // Beyond the last event nothing is left that could be otherwise.
+            // A re-run from after the last event could not differ from the run.
             assert!(of(moment, "event") < events, "{name}: {moment}");
         }
         assert!(
@@ -45,8 +47,8 @@ fn every_moment_is_one_at_which_the_run_can_go_another_way() {
 }
 
 #[test]
-fn bounds_that_nobody_can_keep_are_named() {
-    for (bound, said) in [
+fn impossible_time_limit_is_blamed() {
+    for (bound, advice) in [
         (
             "heal.progress-within=1ms",
             "shorter than cluster.election-timeout",
@@ -60,6 +62,9 @@ fn bounds_that_nobody_can_keep_are_named() {
         let (why, _) = json(&[&what[..], &["--set", bound]].concat());
         let blame = &why["blame"];
         assert_eq!(blame["who"], "bound", "{bound}: {blame}");
-        assert!(blame["why"].to_string().contains(said), "{bound}: {blame}");
+        assert!(
+            blame["why"].to_string().contains(advice),
+            "{bound}: {blame}"
+        );
     }
 }

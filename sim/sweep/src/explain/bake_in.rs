@@ -1,9 +1,9 @@
-//! Bake-in: how likely a run is to fail from each of its moments on. The run goes other ways from
-//! there, many times, under fresh choices; where the share of those that fail leaps, something
-//! happened that mattered.
+//! Finds when a failure became inevitable.
 //!
-//! The idea is that of "bug bake-in" of deterministic hypervisors, where it is done for whole
-//! machines; here a future is a [`Branch`] of the plan.
+//! The run is repeated up to a checkpoint and then continued several times with new random
+//! decisions. Where the fraction of failing re-runs jumps between two checkpoints, a decisive event
+//! lies between them. Deterministic hypervisors call this "bug bake-in" and snapshot whole machines;
+//! here each re-run is a [`Branch`] of the plan.
 
 use serde::Serialize;
 use synod_reports::record::Verdict;
@@ -12,33 +12,33 @@ use synod_scenario::plan::Plan;
 
 use crate::shrink::case::Case;
 
-/// Futures from each moment.
+/// The number of re-runs from each checkpoint.
 pub const FUTURES: u64 = 20;
-/// Moments to begin with lie so many to the whole run.
-const COARSE: u64 = 8;
-/// Moments that are put between two others.
-const FINE: usize = 24;
-/// A leap is a quarter of the futures, or more.
-const LEAP: u64 = FUTURES / 4;
+/// The number of equal intervals into which the first checkpoints divide the run.
+const INITIAL_INTERVALS: u64 = 8;
+/// The maximum number of checkpoints that bisection adds.
+const BISECTIONS_MAX: usize = 24;
+/// The smallest change in the number of failing re-runs that counts as a jump.
+const JUMP_MIN: u64 = FUTURES / 4;
 
-/// A moment, and what became of the run from there on.
+/// A checkpoint, and the outcome of the re-runs from it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Moment {
-    /// So many events are handled as they were: what a [`Branch`] goes by.
+    /// The number of events that are handled as in the original run; see [`Branch`].
     pub event: u64,
-    /// The number of the next line of the story.
+    /// The event number of the next line in the event log.
     pub number: u64,
-    /// Of the futures that were tried, so many failed.
+    /// The number of re-runs that failed.
     pub failed: u64,
-    /// Futures.
+    /// The number of re-runs.
     pub futures: u64,
-    /// A future that passes, by the salt of its branch.
+    /// The salt of the first branch that passed, if any.
     #[serde(skip)]
     pub passing: Option<u64>,
 }
 
 impl Moment {
-    /// The share that fails, in percent.
+    /// Returns the percentage of re-runs that failed.
     #[must_use]
     pub const fn percent(&self) -> u64 {
         match self.futures {
@@ -48,7 +48,7 @@ impl Moment {
     }
 }
 
-/// The plan that goes another way after so many events.
+/// Returns `plan` with new random decisions, keyed by `salt`, after `event` events.
 #[must_use]
 pub fn branched(plan: &Plan, event: u64, salt: u64) -> Plan {
     let mut plan = plan.clone();
@@ -56,15 +56,16 @@ pub fn branched(plan: &Plan, event: u64, salt: u64) -> Plan {
     plan
 }
 
-/// The first moment at which this plan can go another way.
+/// Returns the first event at which `plan` can branch, which is after its existing branches.
 #[must_use]
 pub fn first_moment(plan: &Plan) -> u64 {
     plan.branches.last().map_or(0, |branch| branch.event + 1)
 }
 
-/// Moments of the run, in order, closer to each other where the share leaps; the first is the
-/// beginning, the last is before the event that fails. Less of them when the budget is spent. `steps`
-/// are those of the run, see [`RunOutcome::steps`](synod_core::run::RunOutcome::steps).
+/// Returns checkpoints from the start of the run to just before the failing event, in order. They
+/// are denser where the failure rate jumps, and fewer if the budget runs out.
+///
+/// `steps` is the run's [`RunOutcome::steps`](synod_core::run::RunOutcome::steps).
 pub fn bake_in(case: &mut Case<'_>, plan: &Plan, steps: &[(u64, u64)]) -> Vec<Moment> {
     let first = first_moment(plan);
     let mut moments = Vec::new();
@@ -78,23 +79,23 @@ pub fn bake_in(case: &mut Case<'_>, plan: &Plan, steps: &[(u64, u64)]) -> Vec<Mo
         let place = steps.partition_point(|(handled, _)| *handled < event);
         steps.get(place).map_or(u64::MAX, |(_, number)| *number)
     };
-    let mut look = |event: u64| look(case, plan, event, number_of(event));
-    let mut events: Vec<u64> = (0..=COARSE)
-        .map(|step| first + (last - first) * step / COARSE)
+    let mut measure = |event: u64| rerun_from(case, plan, event, number_of(event));
+    let mut events: Vec<u64> = (0..=INITIAL_INTERVALS)
+        .map(|step| first + (last - first) * step / INITIAL_INTERVALS)
         .collect();
     events.dedup();
     for event in events {
-        let Some(moment) = look(event) else {
+        let Some(moment) = measure(event) else {
             return moments;
         };
         moments.push(moment);
     }
-    for _ in 0..FINE {
+    for _ in 0..BISECTIONS_MAX {
         let Some(place) = steepest(&moments) else {
             break;
         };
         let middle = u64::midpoint(moments[place].event, moments[place + 1].event);
-        let Some(moment) = look(middle) else {
+        let Some(moment) = measure(middle) else {
             break;
         };
         moments.insert(place + 1, moment);
@@ -102,8 +103,8 @@ pub fn bake_in(case: &mut Case<'_>, plan: &Plan, steps: &[(u64, u64)]) -> Vec<Mo
     moments
 }
 
-/// What becomes of the run from here on; none when the budget is spent.
-fn look(case: &mut Case<'_>, plan: &Plan, event: u64, number: u64) -> Option<Moment> {
+/// Makes the re-runs from `event`. Returns `None` if the budget runs out.
+fn rerun_from(case: &mut Case<'_>, plan: &Plan, event: u64, number: u64) -> Option<Moment> {
     let plans: Vec<Plan> = (1..=FUTURES)
         .map(|salt| branched(plan, event, salt))
         .collect();
@@ -127,25 +128,26 @@ fn look(case: &mut Case<'_>, plan: &Plan, event: u64, number: u64) -> Option<Mom
     Some(moment)
 }
 
-/// The moment before the steepest leap that can still be told apart.
+/// Returns the index of the checkpoint before the largest jump that can still be bisected.
 fn steepest(moments: &[Moment]) -> Option<usize> {
     let pairs = moments.windows(2).enumerate();
-    let leaps = pairs.filter(|(_, pair)| is_leap(pair) && pair[1].event > pair[0].event + 1);
-    // Of equal ones the last: what comes late is near to the failure.
+    let leaps = pairs.filter(|(_, pair)| is_jump(pair) && pair[1].event > pair[0].event + 1);
+    // A tie goes to the last jump, which is closest to the failure.
     let (place, _) = leaps.max_by_key(|(_, pair)| pair[0].failed.abs_diff(pair[1].failed))?;
     Some(place)
 }
 
-const fn is_leap(pair: &[Moment]) -> bool {
-    pair[0].failed.abs_diff(pair[1].failed) >= LEAP
+const fn is_jump(pair: &[Moment]) -> bool {
+    pair[0].failed.abs_diff(pair[1].failed) >= JUMP_MIN
 }
 
-/// Pairs of moments between which the share leaps, the highest leap first: so many at most.
+/// Returns up to `most` pairs of adjacent checkpoints between which the failure rate jumps, the
+/// largest jump first.
 #[must_use]
 pub fn leaps(moments: &[Moment], most: usize) -> Vec<(Moment, Moment)> {
     let mut leaps: Vec<(Moment, Moment)> = moments
         .windows(2)
-        .filter(|pair| is_leap(pair))
+        .filter(|pair| is_jump(pair))
         .map(|pair| (pair[0], pair[1]))
         .collect();
     leaps.sort_by_key(|(before, after)| std::cmp::Reverse(before.failed.abs_diff(after.failed)));
@@ -168,11 +170,11 @@ mod tests {
     }
 
     #[test]
-    fn a_leap_is_looked_at_more_closely_until_it_is_one_event() {
+    fn jump_is_bisected_down_to_one_event() {
         let moments = [moment(0, 0), moment(8, 2), moment(16, 18), moment(17, 20)];
         assert_eq!(steepest(&moments), Some(1));
         assert_eq!(steepest(&[moment(7, 0), moment(8, 20)]), None);
-        assert_eq!(steepest(&[moment(0, 0), moment(80, LEAP - 1)]), None);
+        assert_eq!(steepest(&[moment(0, 0), moment(80, JUMP_MIN - 1)]), None);
         let found = leaps(&moments, 3);
         assert_eq!(found, [(moments[1], moments[2])]);
         assert_eq!(moments[2].percent(), 90);

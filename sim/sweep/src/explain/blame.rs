@@ -1,5 +1,5 @@
-//! Who is likely to be at fault: the subject, a bound that is too tight, the harness, or an oracle
-//! that answers twice in two ways. What is said comes from runs near to the failing one.
+//! Decides, by re-running with changed settings, what is likely to be at fault: the system under
+//! test, a time limit that is too tight, the simulator, or nondeterminism.
 
 use serde::Serialize;
 use synod_adapter::process::ProbeLevel;
@@ -12,46 +12,46 @@ use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::count;
 use synod_scenario::plan::Plan;
 
-/// A bound on time is taken to be too tight when the run passes with so many times as much.
-const PATIENCE: u64 = 10;
+/// A time limit counts as too tight if the run passes with limits that are this many times longer.
+const TIMEOUT_MULTIPLIER: u64 = 10;
 
-/// At whose door it lies.
+/// The likely source of a failure.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Who {
     /// The engine under test.
     Subject,
-    /// A bound of the scenario, or of the harness's defaults.
+    /// A time limit, set by the scenario or by default.
     Bound,
     /// The simulator or a checker.
     Harness,
-    /// Something that the simulator does not control answers twice in two ways.
+    /// Something outside the simulator's control differs between two runs of the same plan.
     Nondeterminism,
 }
 
 impl Who {
-    /// In words.
+    /// Returns a noun phrase for the source.
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
-            Self::Subject => "the subject",
-            Self::Bound => "a bound that is too tight",
-            Self::Harness => "the harness",
+            Self::Subject => "the system under test",
+            Self::Bound => "a time limit that is too tight",
+            Self::Harness => "the simulator",
             Self::Nondeterminism => "nondeterminism",
         }
     }
 }
 
-/// Who, and why.
+/// The likely source of a failure, with the evidence.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Blame {
-    /// At whose door it lies.
+    /// The likely source.
     pub who: Who,
-    /// What speaks for that.
+    /// The evidence, one sentence per item.
     pub why: Vec<String>,
 }
 
-/// Who is at fault in this run, which failed.
+/// Returns the likely source of the failure `record` of `spec`. Makes up to four further runs.
 #[must_use]
 pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
     let check = record.check.as_deref().unwrap_or_default();
@@ -62,93 +62,95 @@ pub fn blame(spec: &RunSpec, record: &RunRecord) -> Blame {
     if record.verdict == Verdict::Nondeterministic || check == DETERMINISM {
         return one(
             Who::Nondeterminism,
-            "the same run came out in two ways: look for what the simulator does not decide, like \
-             hash maps, threads, clocks and addresses; `cargo clippy` names such calls, with the \
-             clippy.toml that `new-harness` writes",
+            "two runs of the same plan differed: look for inputs that the simulator does not \
+                         control, such as hash map order, threads, clocks and addresses; `cargo clippy` finds \
+                         such calls with the clippy.toml that `new-harness` writes",
         );
     }
     if check == HARNESS {
-        return one(Who::Harness, "the panic is in the simulator's own sources");
+        return one(Who::Harness, "the panic is in the simulator's own code");
     }
     let again = run(spec);
     if again.record.digest != record.digest || again.record.check != record.check {
-        return one(Who::Nondeterminism, "made once more, it came out otherwise");
+        return one(Who::Nondeterminism, "a second run gave a different result");
     }
     let mut why = Vec::new();
     if record.verdict == Verdict::Liveness {
         let patient = run(&RunSpec {
-            patience: PATIENCE,
+            patience: TIMEOUT_MULTIPLIER,
             ..spec.clone()
         });
         let ended = patient.record.verdict;
         if [Verdict::Pass, Verdict::Excused].contains(&ended) {
             let bound = match check {
-                LAST_QUORUM_AUDIT => "the subject's `patience`",
+                LAST_QUORUM_AUDIT => "the engine's `patience`",
                 RECOVERY_TIME => "heal.first-answer-within",
                 _ => "heal.progress-within",
             };
             return Blame {
                 who: Who::Bound,
                 why: vec![format!(
-                    "with {PATIENCE} times as long it passes: it is slow, and not \
-                     stuck; if that is well, set {bound}"
+                    "the run passes with {TIMEOUT_MULTIPLIER}x longer time limits, so it is slow but \
+                                         not stuck; if that is acceptable, set {bound}"
                 )],
             };
         }
         why.push(match ended {
-            Verdict::Liveness => format!("with {PATIENCE} times as long it fails as well"),
+            Verdict::Liveness => {
+                format!("the run also fails with {TIMEOUT_MULTIPLIER}x longer time limits")
+            }
             other => format!(
-                "with {PATIENCE} times as long it ends as `{}`",
+                "with {TIMEOUT_MULTIPLIER}x longer time limits, the run ends as `{}`",
                 other.name()
             ),
         });
         if spec.plan.heal.progress_within < spec.plan.cluster.knobs.election_timeout.1 {
             return one(
                 Who::Bound,
-                "nobody is elected within heal.progress-within, which is shorter than \
-                 cluster.election-timeout: set it",
+                "no leader can be elected within heal.progress-within, which is shorter than \
+                                 cluster.election-timeout; raise the limit",
             );
         }
-        if nobody_is_heard_in_time(&spec.plan) {
+        if is_round_trip_above_timeout(&spec.plan) {
             return one(
                 Who::Bound,
-                "a message and its answer take longer than cluster.election-timeout or \
-                 workload.attempt-timeout: set those, or a lower network.latency",
+                "a round trip takes longer than cluster.election-timeout or \
+                                 workload.attempt-timeout; raise them, or lower network.latency",
             );
         }
     }
     Blame {
         who: Who::Subject,
-        why: of_subject(spec, record, check, why),
+        why: evidence_against_engine(spec, record, check, why),
     }
 }
 
-/// Whether most answers come when nobody waits for them any more.
-fn nobody_is_heard_in_time(plan: &Plan) -> bool {
-    let patience = plan.cluster.knobs.election_timeout.1;
-    let patience = patience.min(plan.workload.attempt_timeout);
-    plan.network.latency.mean().0.saturating_mul(2) > patience.0
+/// Returns whether the mean round trip exceeds the election timeout or the client's timeout.
+fn is_round_trip_above_timeout(plan: &Plan) -> bool {
+    let timeout = plan.cluster.knobs.election_timeout.1;
+    let timeout = timeout.min(plan.workload.attempt_timeout);
+    plan.network.latency.mean().0.saturating_mul(2) > timeout.0
 }
 
-/// What speaks for the subject, behind what does so already.
-fn of_subject(
+/// Extends `why` with evidence that the system under test is at fault.
+fn evidence_against_engine(
     spec: &RunSpec,
     record: &RunRecord,
     check: &str,
     mut why: Vec<String>,
 ) -> Vec<String> {
     if let (Some(bug), Some((_, triggered))) = (&spec.bug, record.bug) {
-        let honest = run(&RunSpec {
+        let without_bug = run(&RunSpec {
             bug: None,
             ..spec.clone()
         });
-        let without = if honest.record.verdict.is_failure() {
-            "fails as well"
+        let without = if without_bug.record.verdict.is_failure() {
+            "also fails"
         } else {
             "passes"
         };
         why.push(format!(
-            "the planted bug {bug} changed the outcome {}, and without it this run {without}",
+            "the injected bug {bug} took effect {}, and without it the run {without}",
             count(triggered, "time")
         ));
     }
@@ -160,18 +162,14 @@ fn of_subject(
         });
         let seen = seen.record;
         why.push(match seen.check.filter(|_| seen.verdict.is_failure()) {
-            Some(check) => format!("clients see it too: `{check}` fails by what they see"),
-            None => "within this run no client sees anything of it".to_owned(),
+            Some(check) => format!(
+                "the failure is visible to clients: the black-box check `{check}` fails too"
+            ),
+            None => "no black-box check fails in this run".to_owned(),
         });
     }
     if why.is_empty() {
-        let clients = match record.client_operations {
-            0 => "no client asked for anything",
-            _ => "clients see it",
-        };
-        why.push(format!(
-            "the same plan gave the same failure twice, and {clients}"
-        ));
+        why.push("two runs of the plan gave the same failure".to_owned());
     }
     why
 }
@@ -184,10 +182,10 @@ mod tests {
     use synod_scenario::plan::samples;
 
     #[test]
-    fn who_waits_for_less_than_an_answer_takes_waits_in_vain() {
+    fn round_trip_above_the_timeout_is_detected() {
         let mut plan = samples::plan(3);
-        assert!(!nobody_is_heard_in_time(&plan));
+        assert!(!is_round_trip_above_timeout(&plan));
         plan.network.latency = Distribution::Constant(Span::from_secs(1));
-        assert!(nobody_is_heard_in_time(&plan));
+        assert!(is_round_trip_above_timeout(&plan));
     }
 }

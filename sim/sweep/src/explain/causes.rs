@@ -1,5 +1,7 @@
-//! What a failing run needs of its plan: each fault, step and single decision in turn is taken out,
-//! first of the run as it was, then of many of its futures.
+//! Finds the entries of a plan that a failure needs.
+//!
+//! Each fault, step and override is removed in turn. The plan is run without the entry, first with
+//! the original random decisions and then, if that passes, with new ones.
 
 use serde::Serialize;
 use synod_adapter::ids::Node;
@@ -10,37 +12,38 @@ use crate::explain::bake_in::{FUTURES, branched, first_moment};
 use crate::shrink::brief::Brief;
 use crate::shrink::case::Case;
 
-/// How many of so many futures fail.
+/// The outcome of several re-runs of a plan with new random decisions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 pub struct Share {
-    /// Those that fail.
+    /// The number of re-runs that failed.
     pub failed: u64,
-    /// All.
+    /// The number of re-runs.
     pub futures: u64,
 }
 
-/// A fault, a step or a single decision of the plan.
+/// An entry of the plan (a fault, step or override), and the effect of removing it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Cause {
-    /// As the plan has it, in a line.
+    /// The entry's TOML, on one line.
     pub what: String,
-    /// Without it, the run as it was fails, in whatever way; none: not tried, the budget was spent, or
-    /// it cannot be left out.
+    /// Whether the run fails any check without the entry. `None` if the budget ran out, or the plan is
+    /// invalid without the entry.
     pub fails_without: Option<bool>,
-    /// The check that fails without it, where the failure is another one.
+    /// The check that fails without the entry, if that is a different failure.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub fails_instead: Option<String>,
-    /// It fails though this step does nothing, and does not once the step is gone, with the time that it takes.
+    /// Whether only the step's delay is needed: the run fails if the step merely waits, but not if the
+    /// step is removed.
     pub needs_its_time: bool,
-    /// Of other futures without it; none for what is not needed, and when the budget was spent.
+    /// The re-runs without the entry. `None` if the entry is not needed or the budget ran out.
     pub futures: Option<Share>,
-    /// The plan without it.
+    /// The plan without the entry, if that plan is valid.
     #[serde(skip)]
     pub without: Option<Plan>,
 }
 
 impl Cause {
-    /// One of which nothing is known yet.
+    /// Creates an entry that has not been tested yet.
     const fn new(what: String, without: Option<Plan>) -> Self {
         Self {
             what,
@@ -53,7 +56,7 @@ impl Cause {
     }
 }
 
-/// Everything that the plan does to the run, what is needed first.
+/// Tests every entry of `plan`, and returns the results with the needed entries first.
 pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause> {
     let brief = case.scribe.brief(plan);
     let mut causes: Vec<Cause> = brief
@@ -62,7 +65,7 @@ pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause
         .map(|block| {
             let less = brief.with_idle(&block);
             Cause::new(
-                in_a_line(&brief.lists[block]),
+                on_one_line(&brief.lists[block]),
                 case.scribe.read(&less.text()),
             )
         })
@@ -86,7 +89,7 @@ pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause
         cause.fails_without = Some(fails);
         cause.fails_instead = record.check.filter(|_| is_other);
     }
-    times(case, &brief, &mut causes);
+    find_needed_delays(case, &brief, &mut causes);
     for cause in &mut causes {
         if let (Some(false), Some(without)) = (cause.fails_without, &cause.without) {
             cause.futures = share(case, without);
@@ -101,9 +104,9 @@ pub fn causes(case: &mut Case<'_>, plan: &Plan, record: &RunRecord) -> Vec<Cause
     causes
 }
 
-/// Looks which of the steps that need not do anything are needed for the time that they take. The first causes
-/// are the blocks of this.
-fn times(case: &mut Case<'_>, brief: &Brief, causes: &mut [Cause]) {
+/// Sets `needs_its_time` for the steps whose action is not needed. The first elements of `causes`
+/// correspond to the blocks of `brief`.
+fn find_needed_delays(case: &mut Case<'_>, brief: &Brief, causes: &mut [Cause]) {
     let blocks = brief.blocks();
     let idle = blocks
         .iter()
@@ -119,7 +122,7 @@ fn times(case: &mut Case<'_>, brief: &Brief, causes: &mut [Cause]) {
     }
 }
 
-/// How many of the futures of a plan fail, from its beginning on; none when the budget is spent.
+/// Re-runs `plan` from its start with new random decisions. Returns `None` if the budget runs out.
 pub fn share(case: &mut Case<'_>, plan: &Plan) -> Option<Share> {
     let first = first_moment(plan);
     let plans: Vec<Plan> = (1..=FUTURES)
@@ -135,8 +138,8 @@ pub fn share(case: &mut Case<'_>, plan: &Plan) -> Option<Share> {
     })
 }
 
-/// The lines of a block: `step: at = "1s", kill = { ... }`.
-fn in_a_line(lines: &[String]) -> String {
+/// Joins the lines of a block, as in `step: at = "1s", kill = { ... }`.
+fn on_one_line(lines: &[String]) -> String {
     let (heads, entries): (Vec<&String>, Vec<&String>) = lines
         .iter()
         .filter(|line| !line.is_empty())
@@ -161,11 +164,11 @@ mod tests {
     use synod_scenario::load::parse;
     use synod_scenario::plan::draw::draw;
 
-    /// Somebody leads after two seconds, whatever is slow then; and nobody halts.
+    /// Both expectations fail: there is a leader after two seconds, and no replica halts.
     const LATE: &str = r#"
 format = 1
-title = "Expectations that nobody meets"
-why = "A step may matter for its time alone."
+title = "Expectations that cannot be met"
+why = "A step may matter only for its delay."
 [workload]
 operations = 10
 [[step]]
@@ -181,7 +184,7 @@ at = "4s"
 "#;
 
     #[test]
-    fn what_is_needed_for_its_time_and_what_hides_another_failure_is_not_free() {
+    fn needed_delay_and_masked_failure_are_reported() {
         let scenario = parse("late", LATE, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
         let plan = draw(&scenario, 1).without_lines();
         let spec = RunSpec::new(plan.clone());
@@ -193,7 +196,7 @@ at = "4s"
         };
         let mut case = Case {
             spec,
-            goal: Goal::of(&record).expect("somebody leads by then"),
+            goal: Goal::of(&record).expect("there is a leader by then"),
             scribe: Scribe::new(repro),
             jobs: 1,
             budget: u64::MAX,
@@ -216,8 +219,8 @@ at = "4s"
     }
 
     #[test]
-    fn a_block_is_told_in_a_line() {
+    fn block_is_formatted_on_one_line() {
         let lines = ["[[step]]", "at = \"1s\"", "kill = \"leader\"", ""].map(str::to_owned);
-        assert_eq!(in_a_line(&lines), "step: at = \"1s\", kill = \"leader\"");
+        assert_eq!(on_one_line(&lines), "step: at = \"1s\", kill = \"leader\"");
     }
 }

@@ -1,12 +1,14 @@
-//! Why a run fails, by running worlds near to it.
+//! Explains a failure by running variations of its plan.
 //!
-//! [`causes`] takes out one fault, step or single decision at a time, [`bake_in`] lets the run go
-//! other ways from each moment on, and so finds when its failure became certain. [`neighbour`] holds it
-//! against the run that passes and stays with it the longest. [`provenance`] picks from its tale what
-//! led to a slot of the log, and [`blame`] says who is likely to be at fault.
+//! - [`causes`] removes one fault, step or override at a time to find those that the failure needs.
+//! - [`bake_in`] re-runs from checkpoints with new random decisions to find when the failure became
+//!   inevitable.
+//! - [`neighbour`] finds the passing run that diverges latest from the failing one.
+//! - [`provenance`] selects the events that determined the value of a log slot.
+//! - [`blame`] decides whether the engine, a time limit or the simulator is likely to be at fault.
 //!
-//! What is found is a function of the plan and the budget of events, however many threads there are.
-//! Nothing of this is a proof: shares are of a stated number of futures.
+//! The results depend only on the plan and the event budget, not on the number of threads. They are
+//! evidence from a stated number of re-runs, not proofs.
 
 pub mod bake_in;
 pub mod blame;

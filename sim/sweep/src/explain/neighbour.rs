@@ -1,5 +1,4 @@
-//! The run that passes and stays with a failing one the longest, and the first thing in which they
-//! differ.
+//! Finds the passing run that diverges latest from a failing run, and the point of divergence.
 
 use serde::Serialize;
 use synod_check::trace::tale::Line;
@@ -10,26 +9,26 @@ use synod_scenario::plan::Plan;
 use crate::explain::bake_in::{Moment, branched};
 use crate::explain::causes::Cause;
 
-/// So many lines of each run are shown from where they part.
+/// The number of lines kept from each run after they diverge.
 const LINES: usize = 4;
-/// So many plans without something are looked at.
+/// The maximum number of plans, each without one needed entry, that are compared.
 const PLANS: usize = 8;
 
-/// Where a run that passes leaves the one that fails.
+/// The point at which a passing run diverges from the failing run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Parting {
-    /// What is other in the run that passes.
+    /// How the passing run was derived from the failing one.
     pub how: String,
-    /// So many lines of the tales are the same.
+    /// The number of equal lines at the start of both event logs.
     pub same: usize,
-    /// What comes next where it fails.
+    /// The next lines of the failing run.
     pub fails: Vec<Line>,
-    /// What comes next where it passes.
+    /// The next lines of the passing run.
     pub passes: Vec<Line>,
 }
 
-/// The nearest of the runs that pass: of the futures of the run's moments, and of the plans without
-/// something.
+/// Returns the passing run that diverges latest. The candidates are the last passing re-run of
+/// `moments`, and the plans without one needed entry of `causes`.
 #[must_use]
 pub fn nearest(
     spec: &RunSpec,
@@ -42,7 +41,7 @@ pub fn nearest(
         .rev()
         .find_map(|moment| Some((moment, moment.passing?)));
     let future = late.map(|(moment, salt)| {
-        let how = format!("other choices from #{} on", moment.number);
+        let how = format!("with new random decisions from #{} on", moment.number);
         (how, branched(&spec.plan, moment.event, salt))
     });
     let without = causes
@@ -71,11 +70,10 @@ fn parting(spec: &RunSpec, tale: &[Line], how: String, plan: Plan) -> Option<Par
 
 impl Parting {
     fn of(how: String, fails: &[Line], passes: &[Line]) -> Self {
-        let told = |tale: &[Line]| -> Vec<Line> {
-            let told = tale.iter().filter(|line| !line.is_note());
-            told.cloned().collect()
+        let without_notes = |log: &[Line]| -> Vec<Line> {
+            log.iter().filter(|line| !line.is_note()).cloned().collect()
         };
-        let (fails, passes) = (told(fails), told(passes));
+        let (fails, passes) = (without_notes(fails), without_notes(passes));
         let pairs = fails.iter().zip(&passes);
         let same = pairs.take_while(|(one, two)| one == two).count();
         let next = |lines: Vec<Line>| lines.into_iter().skip(same).take(LINES).collect();
@@ -110,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn an_engine_that_logs_the_hour_parts_from_itself_nowhere() {
+    fn wall_clock_time_in_log_output_is_not_a_divergence() {
         let tale = |hour: &str, end: &str| {
             [
                 line(1, "kill", "r1 is killed"),

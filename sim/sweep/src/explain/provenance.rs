@@ -1,14 +1,12 @@
-//! How a slot of the log came to hold what it holds: the votes in it, what was promised and who led
-//! at the ballots of those votes, what was learned, applied and answered, and the syncs that put votes
-//! on media.
+//! Selects the events that determined the value of a log slot: its accepts, commits, applications
+//! and replies, and the elections at the ballots of its accepts.
 
 use std::collections::BTreeSet;
 
 use synod_adapter::fact::BallotPair;
 use synod_check::trace::tale::{Depth, Line};
 
-/// The last slots of the log that operations on this key had their places in, in order; so many at
-/// most.
+/// Returns the highest slots, at most `most` and in ascending order, that hold operations on `key`.
 #[must_use]
 pub fn slots_of_key(tale: &[Line], key: &str, most: usize) -> Vec<u64> {
     let of_key = tale
@@ -22,14 +20,14 @@ pub fn slots_of_key(tale: &[Line], key: &str, most: usize) -> Vec<u64> {
     slots.into_iter().skip(skipped).collect()
 }
 
-/// What led to this slot, in the order in which it happened.
+/// Returns the events that determined the value of `slot`, in time order.
 #[must_use]
 pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
-    let is_deed =
+    let is_of_slot =
         |line: &Line| line.depth == Depth::Story && line.about.slots == Some((slot, slot));
     let ballots: BTreeSet<BallotPair> = tale
         .iter()
-        .filter(|line| is_deed(line))
+        .filter(|line| is_of_slot(line))
         .filter_map(|line| line.about.ballot)
         .collect();
     let is_of_ballot = |line: &Line| {
@@ -39,7 +37,7 @@ pub fn of_slot(tale: &[Line], slot: u64) -> Vec<&Line> {
             && ballot.is_some_and(|ballot| ballots.contains(&ballot))
     };
     tale.iter()
-        .filter(|line| is_deed(line) || is_of_ballot(line))
+        .filter(|line| is_of_slot(line) || is_of_ballot(line))
         .collect()
 }
 
@@ -66,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slot_brings_the_promises_of_its_ballots() {
+    fn slot_includes_the_elections_of_its_ballots() {
         use Depth::{Story, Wire};
         let tale = [
             line(0, Story, None, Some((1, 0))),
@@ -77,7 +75,7 @@ mod tests {
             line(5, Story, Some(7), None),
         ];
         let numbers: Vec<u64> = of_slot(&tale, 7).iter().map(|line| line.number).collect();
-        assert_eq!(numbers, [1, 3, 5], "of ballot 1 nobody voted in slot 7");
+        assert_eq!(numbers, [1, 3, 5], "slot 7 has no accept at ballot 1");
         assert!(of_slot(&tale, 9).is_empty());
         assert_eq!(slots_of_key(&tale, "k1", 3), [7]);
         assert_eq!(slots_of_key(&tale, "k0", 3), [8]);
