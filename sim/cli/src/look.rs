@@ -1,4 +1,4 @@
-//! Looking at one moment of a run, or at the place where it parts from another.
+//! The options of `replay` that show replica states at one point of a run, or compare two runs.
 
 use clap::Args;
 use synod_check::trace::portrait::ASPECTS;
@@ -8,58 +8,57 @@ use synod_reports::table::count;
 use crate::narrow::{Bound, Narrow, bound};
 use crate::which::Which;
 
-/// So many lines of each run are shown from where they part.
+/// The number of lines shown from each run after they diverge.
 const LINES: usize = 10;
 
-/// What is looked at.
+/// The `--break`, `--state` and `--diff` options.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Look {
-    /// End the story at the first line that holds this text, and show each replica as it is then
+    /// Stop the event log at the first line that contains this text, and show the replica states there
     #[arg(long = "break", env = "SYNOD_BREAK", value_name = "TEXT")]
     stop: Option<String>,
-    /// Show each replica as it is at this time or after this event; with --from, what has changed
-    /// since
+    /// Show the replica states at this time or after this event; with --from, show only the changes
     #[arg(long, env = "SYNOD_STATE", value_name = "TIME|#EVENT", value_parser = bound)]
     state: Option<Bound>,
-    /// Show where the story parts from that of another run: a seed of the same scenario, or the
-    /// file of a reproducer
+    /// Show where the event log diverges from that of another seed of the same scenario, or of a
+    /// reproducer file
     #[arg(long, env = "SYNOD_DIFF", value_name = "SEED|REPRO")]
     diff: Option<String>,
 }
 
 impl Look {
-    /// Whether a story is asked for.
+    /// Returns whether `--break` is set, which prints the event log.
     #[must_use]
     pub const fn is_of_story(&self) -> bool {
         self.stop.is_some()
     }
 
-    /// Whether states are asked for, and no story.
+    /// Returns whether `--state` is set, which prints replica states instead of the event log.
     #[must_use]
     pub const fn is_of_states(&self) -> bool {
         self.state.is_some()
     }
 
-    /// The story up to where it is to end.
+    /// Returns the event log up to and including the line that `--break` selects.
     ///
     /// # Errors
-    /// When that does not come.
+    /// Fails if no line contains the text.
     pub fn until_break<'a>(&self, tale: &'a [Line]) -> Result<&'a [Line], String> {
         let Some(text) = &self.stop else {
             return Ok(tale);
         };
         match tale.iter().position(|line| line.text.contains(&text[..])) {
             Some(at) => Ok(&tale[..=at]),
-            None => Err(format!("no line of the story holds `{text}`")),
+            None => Err(format!("no line of the event log contains `{text}`")),
         }
     }
 
-    /// The states that are asked for.
+    /// Formats the replica states that `--state` or `--break` request, if any.
     #[must_use]
     pub fn states(&self, tale: &[Line], narrow: &Narrow) -> String {
         let upto = |bound: Bound| {
-            let behind = |line: &&Line| !bound.is_before(line);
-            tale.iter().take_while(behind).collect::<Vec<_>>()
+            let is_included = |line: &&Line| !bound.is_before(line);
+            tale.iter().take_while(is_included).collect::<Vec<_>>()
         };
         let (moment, lines) = match (self.state, &self.stop) {
             (Some(at), _) => {
@@ -88,8 +87,8 @@ impl Look {
             None => {
                 let shown = now
                     .iter()
-                    .map(|(node, state)| format!("  {node} {}\n", all(state)));
-                format!("\nThe replicas at {moment}:\n{}", shown.collect::<String>())
+                    .map(|(node, state)| format!("  {node} {}\n", describe(state)));
+                format!("\nReplicas at {moment}:\n{}", shown.collect::<String>())
             }
             Some((from, before)) => {
                 let shown = now.iter().map(|(node, state)| {
@@ -97,14 +96,14 @@ impl Look {
                     format!("  {node} {}\n", changed(was.map(|(_, was)| *was), state))
                 });
                 format!(
-                    "\nThe replicas at {moment}, and what has changed since {from}:\n{}",
+                    "\nChanges from {from} to {moment}:\n{}",
                     shown.collect::<String>()
                 )
             }
         }
     }
 
-    /// The run that this one is compared with.
+    /// Returns the run that `--diff` names. A seed refers to the scenario of `which`.
     #[must_use]
     pub fn other(&self, which: &Which) -> Option<Which> {
         let other = self.diff.as_ref()?;
@@ -121,42 +120,51 @@ impl Look {
     }
 }
 
-/// Where two stories part, of those lines that are wanted.
+/// Describes where two event logs diverge, each given with its name.
+///
+/// Only the lines that satisfy `wants` are compared, using `is_same`.
 #[must_use]
 pub fn parting(
-    (one, tale): (&str, &[Line]),
-    (two, other): (&str, &[Line]),
+    (first_name, first): (&str, &[Line]),
+    (second_name, second): (&str, &[Line]),
     wants: impl Fn(&Line) -> bool,
     is_same: impl Fn(&Line, &Line) -> bool,
 ) -> String {
-    let wanted = |tale: &'_ [Line]| tale.iter().filter(|line| wants(line)).cloned().collect();
-    let (here, there): (Vec<Line>, Vec<Line>) = (wanted(tale), wanted(other));
-    let pairs = here.iter().zip(&there);
-    let same = pairs.take_while(|(one, two)| is_same(one, two)).count();
-    if here.len() == same && there.len() == same {
+    let filtered = |log: &'_ [Line]| log.iter().filter(|line| wants(line)).cloned().collect();
+    let (first, second): (Vec<Line>, Vec<Line>) = (filtered(first), filtered(second));
+    let pairs = first.iter().zip(&second);
+    let same = pairs.take_while(|(a, b)| is_same(a, b)).count();
+    if first.len() == same && second.len() == same {
         return format!(
-            "\nThe two stories are the same, {}.\n",
+            "\nThe event logs are identical ({}).\n",
             count(same as u64, "line")
         );
     }
-    let next = |name: &str, lines: &[Line]| {
+    let continuation = |name: &str, lines: &[Line]| {
         let mut text = format!("{name}:\n");
         for line in lines[same..].iter().take(LINES) {
             text.push_str(&format!("  {line}\n"));
         }
         if lines.len() == same {
-            text.push_str("  nothing more\n");
+            text.push_str("  (end of the event log)\n");
         }
         text
     };
-    let first = match same {
-        0 => "They part at once.".to_owned(),
-        same => format!("They part after {}.", count(same as u64, "equal line")),
+    let heading = match same {
+        0 => "The runs diverge at the first line.".to_owned(),
+        same => format!(
+            "The runs diverge after {}.",
+            count(same as u64, "equal line")
+        ),
     };
-    format!("\n{first}\n{}{}", next(one, &here), next(two, &there))
+    format!(
+        "\n{heading}\n{}{}",
+        continuation(first_name, &first),
+        continuation(second_name, &second)
+    )
 }
 
-/// The last state of each replica.
+/// Returns the last state of each replica.
 fn states<'a>(lines: &[&'a Line]) -> Vec<(&'a str, &'a State)> {
     let mut last = std::collections::BTreeMap::new();
     for state in lines.iter().filter_map(|line| line.state.as_ref()) {
@@ -165,20 +173,20 @@ fn states<'a>(lines: &[&'a Line]) -> Vec<(&'a str, &'a State)> {
     last.into_iter().collect()
 }
 
-fn all(state: &State) -> String {
-    let said = ASPECTS
+fn describe(state: &State) -> String {
+    let known = ASPECTS
         .iter()
         .zip(&state.aspects)
         .filter(|(_, value)| !value.is_empty());
-    let said = said.map(|(name, value)| format!("{name} {value}"));
-    said.collect::<Vec<_>>().join(", ")
+    let fields = known.map(|(name, value)| format!("{name} {value}"));
+    fields.collect::<Vec<_>>().join(", ")
 }
 
 fn changed(was: Option<&State>, is: &State) -> String {
     let none = Default::default();
     let before = was.map_or(&none, |was| &was.aspects);
     let each = ASPECTS.iter().zip(before.iter().zip(&is.aspects));
-    let other = each
+    let changes = each
         .filter(|(_, (was, is))| was != is)
         .map(|(name, (was, is))| {
             let or_none = |text: &str| {
@@ -190,11 +198,11 @@ fn changed(was: Option<&State>, is: &State) -> String {
             };
             format!("{name} {} -> {}", or_none(was), or_none(is))
         });
-    let other = other.collect::<Vec<_>>().join(", ");
-    if other.is_empty() {
+    let changes = changes.collect::<Vec<_>>().join(", ");
+    if changes.is_empty() {
         "has not changed".to_owned()
     } else {
-        other
+        changes
     }
 }
 
@@ -222,26 +230,26 @@ mod tests {
 
     fn tale() -> Vec<Line> {
         vec![
-            line(1, "r1 takes part", Some(("r1", "up", ""))),
-            line(2, "r2 takes part", Some(("r2", "up", ""))),
-            line(3, "c1 asks", None),
-            line(4, "r1 chooses", Some(("r1", "up", "7"))),
+            line(1, "r1 is ready", Some(("r1", "up", ""))),
+            line(2, "r2 is ready", Some(("r2", "up", ""))),
+            line(3, "c1 invokes", None),
+            line(4, "r1 commits", Some(("r1", "up", "7"))),
             line(5, "r2 is killed", Some(("r2", "down", ""))),
         ]
     }
 
     #[test]
-    fn a_story_ends_where_it_is_told_to() {
+    fn break_ends_the_log_at_the_first_match() {
         let look = Look {
-            stop: Some("chooses".to_owned()),
+            stop: Some("commits".to_owned()),
             ..Look::default()
         };
         let tale = tale();
-        let upto = look.until_break(&tale).expect("it comes");
+        let upto = look.until_break(&tale).expect("a line matches");
         assert_eq!(upto.len(), 4);
         assert_eq!(
             look.states(upto, &Narrow::default()),
-            "\nThe replicas at #4:\n  r1 life up, chosen 7\n  r2 life up\n"
+            "\nReplicas at #4:\n  r1 status up, last committed 7\n  r2 status up\n"
         );
         let never = Look {
             stop: Some("rises".to_owned()),
@@ -249,42 +257,42 @@ mod tests {
         };
         assert_eq!(
             never.until_break(&tale),
-            Err("no line of the story holds `rises`".to_owned())
+            Err("no line of the event log contains `rises`".to_owned())
         );
     }
 
     #[test]
-    fn of_a_moment_the_states_are_shown_or_what_has_changed() {
+    fn state_shows_all_fields_or_the_changes_since_from() {
         let look = |state: &str| Look {
             state: Some(bound(state).expect("a bound")),
             ..Look::default()
         };
         let all = look("#2").states(&tale(), &Narrow::default());
-        assert_eq!(all, "\nThe replicas at #2:\n  r1 life up\n  r2 life up\n");
+        assert_eq!(all, "\nReplicas at #2:\n  r1 status up\n  r2 status up\n");
         let since = |from: &str| Narrow::since(bound(from).expect("a bound"));
         assert_eq!(
             look("4500us").states(&tale(), &since("#3")),
-            "\nThe replicas at 0.004500 s, and what has changed since #3:\n  r1 chosen none -> 7\n  r2 \
-             has not changed\n"
+            "\nChanges from #3 to 0.004500 s:\n  r1 last committed none -> 7\n  r2 has not \
+                         changed\n"
         );
         assert_eq!(Look::default().states(&tale(), &since("#3")), "");
     }
 
     #[test]
-    fn stories_part_at_the_first_line_that_differs() {
+    fn logs_diverge_at_the_first_line_that_differs() {
         let (one, mut two) = (tale(), tale());
         let every = |_: &Line| true;
         let same = parting(("a", &one), ("b", &two), every, Line::eq);
-        assert_eq!(same, "\nThe two stories are the same, 5 lines.\n");
+        assert_eq!(same, "\nThe event logs are identical (5 lines).\n");
         two.truncate(4);
         two[3].text = "r1 waits".to_owned();
         assert_eq!(
             parting(("a", &one), ("b", &two), every, Line::eq),
-            "\nThey part after 3 equal lines.\na:\n  0.004000 #4 r1 chooses\n  0.005000 #5 r2 \
-             is killed\nb:\n  0.004000 #4 r1 waits\n"
+            "\nThe runs diverge after 3 equal lines.\na:\n  0.004000 #4 r1 commits\n  0.005000 #5 \
+                         r2 is killed\nb:\n  0.004000 #4 r1 waits\n"
         );
         let clients = |line: &Line| line.text.starts_with('c');
         let same = parting(("a", &one), ("b", &two), clients, Line::eq);
-        assert_eq!(same, "\nThe two stories are the same, 1 line.\n");
+        assert_eq!(same, "\nThe event logs are identical (1 line).\n");
     }
 }

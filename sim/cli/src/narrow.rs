@@ -1,49 +1,50 @@
-//! Which lines of a story are wanted.
+//! The options that filter the event log.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display, Formatter};
 
 use clap::Args;
 use synod_adapter::time::Instant;
+use synod_check::trace::line_kind::LineKind;
 use synod_check::trace::tale::Line;
 use synod_scenario::units::{Time, parse};
 
 use crate::units;
 
-/// What a story is narrowed to: a line has to fit all that is given.
+/// A filter for the event log. A line must match every option that is given.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Narrow {
-    /// Only what touches this slot of the log
+    /// Show only events that involve this log slot
     #[arg(long, env = "SYNOD_SLOT", value_name = "N", value_parser = units::count::<u64>(..))]
     slot: Option<u64>,
-    /// Only operations on this key
+    /// Show only operations on this key
     #[arg(long, env = "SYNOD_KEY", value_name = "KEY")]
     key: Option<String>,
-    /// Only what happens to or at this replica or client: r2, c1
+    /// Show only events that involve this replica or client, such as r2 or c1
     #[arg(long, env = "SYNOD_NODE", value_name = "NAME")]
     node: Option<String>,
-    /// Only messages, faults, or deeds of replicas, of this kind: accepted, pause, leads
+    /// Show only this kind of message, fault or replica action, such as accepted, pause or leads
     #[arg(long, env = "SYNOD_KIND", value_name = "KIND")]
     kind: Option<String>,
-    /// Only from this time or event on: 1500ms, #4711
+    /// Show only events from this time or event number on, such as 1500ms or #4711
     #[arg(long, env = "SYNOD_FROM", value_name = "TIME|#EVENT", value_parser = bound)]
     from: Option<Bound>,
-    /// Only until this time or event: 2s, #4720
+    /// Show only events up to this time or event number, such as 2s or #4720
     #[arg(long, env = "SYNOD_UNTIL", value_name = "TIME|#EVENT", value_parser = bound)]
     until: Option<Bound>,
 }
 
-/// A place in a run.
+/// A point in a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bound {
-    /// A time of the run.
+    /// A virtual time.
     Time(Instant),
-    /// An event, by its number in the story.
+    /// An event number, as in the event log.
     Event(u64),
 }
 
 impl Bound {
-    /// Whether a line comes after it.
+    /// Returns whether this point is strictly before `line`.
     #[must_use]
     pub fn is_before(self, line: &Line) -> bool {
         match self {
@@ -62,27 +63,28 @@ impl Display for Bound {
     }
 }
 
-/// Reads a place in a run: a time with its unit, or `#` and the number of an event.
+/// Parses a point in a run: a time with its unit, or `#` and an event number.
 ///
 /// # Errors
-/// When it is neither.
+/// Fails if `text` is neither.
 pub fn bound(text: &str) -> Result<Bound, String> {
     if let Some(number) = text.strip_prefix('#') {
         let number = number.parse();
         return number
             .map(Bound::Event)
-            .map_err(|_| "write an event as the story does: #4711".to_owned());
+            .map_err(|_| "expected an event number, such as #4711".to_owned());
     }
     let time = parse::<Time>(text)
         .ok()
         .and_then(|time| u64::try_from(time).ok());
     time.map(|time| Bound::Time(Instant(time))).ok_or_else(|| {
-        "write a time with its unit, like 1500ms, or an event, like #4711".to_owned()
+        "expected a time with its unit, such as 1500ms, or an event number, such as #4711"
+            .to_owned()
     })
 }
 
 impl Narrow {
-    /// What touches a slot.
+    /// Returns a filter for the events that involve `slot`.
     #[must_use]
     pub fn to_slot(slot: u64) -> Self {
         Self {
@@ -91,7 +93,7 @@ impl Narrow {
         }
     }
 
-    /// What happens to operations on a key.
+    /// Returns a filter for the operations on `key`.
     #[must_use]
     pub fn to_key(key: &str) -> Self {
         Self {
@@ -100,7 +102,7 @@ impl Narrow {
         }
     }
 
-    /// What happens to or at a replica or client.
+    /// Returns a filter for the events that involve a replica or client.
     #[must_use]
     pub fn to_node(node: &str) -> Self {
         Self {
@@ -109,7 +111,7 @@ impl Narrow {
         }
     }
 
-    /// What happens from there on.
+    /// Returns a filter for the events from `from` on.
     #[must_use]
     pub fn since(from: Bound) -> Self {
         Self {
@@ -118,31 +120,31 @@ impl Narrow {
         }
     }
 
-    /// From where on, if that is asked for.
+    /// Returns the value of `--from`.
     #[must_use]
     pub const fn from(&self) -> Option<Bound> {
         self.from
     }
 
-    /// The slot, if one is asked for.
+    /// Returns the value of `--slot`.
     #[must_use]
     pub const fn slot(&self) -> Option<u64> {
         self.slot
     }
 
-    /// The key, if one is asked for.
+    /// Returns the value of `--key`.
     #[must_use]
     pub fn key(&self) -> Option<&str> {
         self.key.as_deref()
     }
 
-    /// Whether a slot or a key is asked for.
+    /// Returns whether the filter selects a slot or a key.
     #[must_use]
     pub const fn is_narrow(&self) -> bool {
         self.slot.is_some() || self.key.is_some()
     }
 
-    /// Whether anything is asked for.
+    /// Returns whether any option is set.
     #[must_use]
     pub const fn is_asked(&self) -> bool {
         self.slot.is_some()
@@ -153,7 +155,7 @@ impl Narrow {
             || self.until.is_some()
     }
 
-    /// Whether a line is wanted.
+    /// Returns whether `line` matches the filter.
     #[must_use]
     pub fn wants(&self, line: &Line) -> bool {
         let about = &line.about;
@@ -180,24 +182,28 @@ impl Narrow {
             && !self.until.is_some_and(|bound| bound.is_before(line))
     }
 
-    /// Why no line of a story is wanted.
+    /// Returns a warning for a filter that matches no line of `tale`. For a kind or node that does not
+    /// occur, the warning lists those that do.
     #[must_use]
     pub fn unmet(&self, tale: &[Line]) -> String {
         let nodes = tale.iter().flat_map(|line| &line.about.nodes);
-        let there: [BTreeSet<&str>; 2] = [
+        let occurring: [BTreeSet<&str>; 2] = [
             tale.iter().flat_map(kinds).collect(),
             nodes.map(String::as_str).collect(),
         ];
-        for (asked, there) in [&self.kind, &self.node].into_iter().zip(there) {
-            if let Some(asked) = asked.as_ref().filter(|asked| !there.contains(&asked[..])) {
-                let there = Vec::from_iter(there).join(", ");
-                return format!("the story knows no `{asked}`; it has {there}");
+        for (requested, occurring) in [&self.kind, &self.node].into_iter().zip(occurring) {
+            if let Some(name) = requested
+                .as_ref()
+                .filter(|name| !occurring.contains(&name[..]))
+            {
+                let occurring = Vec::from_iter(occurring).join(", ");
+                return format!("the event log has no `{name}`; it has {occurring}");
             }
         }
-        "nothing of the story fits all that was asked for".to_owned()
+        "no event matches all the filters".to_owned()
     }
 
-    /// The options that ask for this.
+    /// Returns the slot, key and node filters as command-line options, each with a leading space.
     #[must_use]
     pub fn options(&self) -> String {
         let slot = self.slot.map(|slot| format!(" --slot {slot}"));
@@ -207,14 +213,13 @@ impl Narrow {
     }
 }
 
-/// The kinds that a line is of. One that tells of a fault's beginning or end is of the fault's as well, which
-/// is its first word.
+/// Returns the `--kind` values that match `line`: its tag, and for a fault also the fault's name.
 fn kinds(line: &Line) -> impl Iterator<Item = &str> {
-    let kind = line.about.kind.as_deref();
-    let of_faults = ["begins", "ends", "happens", "waits", "never came"];
-    let tells_of_fault = kind.is_some_and(|kind| of_faults.contains(&kind));
-    let fault = line.text.split(' ').next().filter(|_| tells_of_fault);
-    kind.into_iter().chain(fault)
+    let fault = match line.kind() {
+        LineKind::Fault { name, .. } => Some(name),
+        _ => None,
+    };
+    line.about.kind.as_deref().into_iter().chain(fault)
 }
 
 #[cfg(test)]
@@ -224,7 +229,7 @@ mod tests {
     use synod_check::trace::tale::Depth;
 
     #[test]
-    fn a_line_has_to_fit_all_that_is_asked() {
+    fn line_must_match_every_filter() {
         let line = Line {
             depth: Depth::Wire,
             time: Instant(2_000_000),
@@ -240,7 +245,7 @@ mod tests {
             state: None,
             text: String::new(),
         };
-        let at = |text: &str| Some(bound(text).expect("a bound"));
+        let at = |text: &str| Some(bound(text).expect("the bound is valid"));
         let all = Narrow {
             slot: Some(6),
             key: Some("k".to_owned()),
@@ -303,7 +308,7 @@ mod tests {
         }
         let unmet = |narrow: Narrow| narrow.unmet(std::slice::from_ref(&line));
         assert!(unmet(Narrow::to_node("r3")).ends_with("no `r3`; it has r1, r2"));
-        assert!(unmet(Narrow::to_slot(7)).contains("all that was asked for"));
+        assert!(unmet(Narrow::to_slot(7)).contains("all the filters"));
         assert!(bound("12").is_err() && bound("#x").is_err() && bound("-1s").is_err());
     }
 }

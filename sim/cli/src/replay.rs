@@ -1,4 +1,4 @@
-//! `synod replay`: one run again, with everything recorded.
+//! `synod replay`: repeats one run with its event log recorded.
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -34,25 +34,26 @@ use crate::which::Which;
 #[command(after_help = "\
 Examples:
   synod replay target/synod/latest/failures/agreement-1a2b3c4d/repro.toml
-  synod replay safety/stale-read --seed 7 -v          tell what happens, with virtual times
-  synod replay safety/stale-read --seed 7 -vv         every message and sync too
+  synod replay safety/stale-read --seed 7 -v          print the event log
+  synod replay safety/stale-read --seed 7 -vv         include every message and fsync
   synod replay safety/stale-read --seed 7 --slot 3 --node r2
   synod replay safety/stale-read --seed 7 --kind accepted --from 1s --until 1200ms
-  synod replay safety/stale-read --seed 7 --break 'r2 leads'     up to there, and the replicas then
-  synod replay safety/stale-read --seed 7 --state 1200ms --from 1s       what changed in between
-  synod replay safety/stale-read --seed 7 --diff 8 --kind leads          where two runs part
+  synod replay safety/stale-read --seed 7 --break 'becomes leader'       stop there and show states
+  synod replay safety/stale-read --seed 7 --state 1200ms --from 1s       show state changes
+  synod replay safety/stale-read --seed 7 --diff 8 --kind leads          show where two runs diverge
   synod replay safety/stale-read --seed 7 --checks client
   synod replay safety/stale-read --seed 7 --bug accept-below-promise --out /tmp/run
 
-A reproducer of the same build must give the digest that it had: exit 5 when it does not. One of \
-another build is judged by its check alone.")]
+A failing run is followed by its failure summary. A reproducer that this build wrote must replay to \
+its recorded digest; otherwise the exit status is 5. For a reproducer from another build, only the \
+verdict counts.")]
 pub struct ReplayArgs {
     #[command(flatten)]
     which: Which,
     /// Write report.html, history.jsonl, tale.txt and repro.toml into this folder
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
-    /// The form of what goes to standard output
+    /// The format of standard output
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
@@ -65,20 +66,20 @@ pub struct ReplayArgs {
     work: WorkOptions,
 }
 
-/// How the digest compares with the reproducer's.
+/// The result of comparing a run's digest with the one that its reproducer records.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Compared {
-    /// The reproducer had the same digest, and failed the same check.
+    /// The digest and the failed check are the same.
     Same,
-    /// It had another, or failed another: nondeterminism.
+    /// The digest or the failed check differs, which shows nondeterminism.
     Other,
-    /// The reproducer is of another build, or options changed the run.
+    /// The reproducer is from another build, or an edit or an option changed the run.
     Incomparable,
 }
 
 #[derive(Serialize)]
-struct Shown<'a> {
+struct JsonOutput<'a> {
     #[serde(flatten)]
     record: &'a RunRecord,
     reproducer: Option<&'a Origin>,
@@ -96,7 +97,7 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
     } else {
         Keep::Story
     };
-    let replayed = match made_again(
+    let replayed = match execute(
         &arguments.which,
         &arguments.run,
         &arguments.work,
@@ -115,11 +116,11 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
     let compared = compared(report, &arguments.run);
     match arguments.format {
         Format::Human => {
-            match looked(arguments, report, global.verbose) {
-                Ok(seen) => print(&seen),
+            match event_log_output(arguments, report, global.verbose) {
+                Ok(output) => print(&output),
                 Err(failed) => return failed.told(),
             }
-            print(&text(
+            print(&header(
                 record,
                 compared,
                 report.origin.as_ref(),
@@ -132,7 +133,7 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
             }
         }
         format @ (Format::Json | Format::Jsonl) => {
-            let shown = Shown {
+            let shown = JsonOutput {
                 record,
                 reproducer: report.origin.as_ref(),
                 compared,
@@ -158,7 +159,7 @@ pub fn run(arguments: &ReplayArgs, global: &Global) -> u8 {
     judged(&replayed, &arguments.run)
 }
 
-/// The exit status of a run that was made again.
+/// Returns the exit status for a replayed run, and prints an error if it was nondeterministic.
 #[must_use]
 pub fn judged(replayed: &Replayed, options: &RunOptions) -> u8 {
     let record = &replayed.report.line.record;
@@ -169,20 +170,24 @@ pub fn judged(replayed: &Replayed, options: &RunOptions) -> u8 {
         (exit::HARNESS, _) => exit::HARNESS,
         (_, Some(Compared::Other)) => fail(
             exit::NONDETERMINISTIC,
-            "the digest, or the check that failed, is not the reproducer's: nondeterminism",
+            "nondeterminism: the digest or the failed check differs from the reproducer's",
         ),
         (status, _) => status,
     }
 }
 
-/// What is asked for of the story.
+/// Returns the event log lines, the comparison and the replica states that the options request.
 ///
 /// # Errors
-/// When it does not come to where it is to end, or there is no run to compare it with.
-fn looked(arguments: &ReplayArgs, report: &Report, verbose: u8) -> Result<String, Failed> {
+/// Fails if no line matches `--break`, or the run of `--diff` cannot be replayed.
+fn event_log_output(
+    arguments: &ReplayArgs,
+    report: &Report,
+    verbose: u8,
+) -> Result<String, Failed> {
     let (look, narrow) = (&arguments.look, &arguments.narrow);
     let tale = look.until_break(&report.tale)?;
-    // Whoever asks for something in particular sees all of it.
+    // A filter searches all lines, including messages, even without `-vv`.
     let deepest = match verbose {
         0 if narrow.is_asked() => Depth::Wire,
         0 | 1 => Depth::Story,
@@ -210,30 +215,30 @@ fn looked(arguments: &ReplayArgs, report: &Report, verbose: u8) -> Result<String
     Ok(seen)
 }
 
-/// A run that was made again.
+/// A replayed run.
 pub struct Replayed {
-    /// What it gave.
+    /// The result, with the event log.
     pub report: Report,
-    /// How it is named: its target and its options.
+    /// The command-line arguments that select the run: its target and options.
     pub named: String,
-    /// The command that replays it.
+    /// The command that replays the run.
     pub again: String,
 }
 
-/// Makes the run that is named so, and keeps so much of it.
+/// Replays the run that `which` selects, and records what `keep` specifies.
 ///
 /// # Errors
-/// When there is none, it was interrupted, or no worker can be started.
+/// Fails if there is no such run, the user interrupts it, or no worker can be started.
 pub fn replayed(
     which: &Which,
     options: &RunOptions,
     work: &WorkOptions,
     keep: Keep,
 ) -> Result<Replayed, Failed> {
-    made_again(which, options, work, keep, false)
+    execute(which, options, work, keep, false)
 }
 
-fn made_again(
+fn execute(
     which: &Which,
     options: &RunOptions,
     work: &WorkOptions,
@@ -244,7 +249,7 @@ fn made_again(
     settings.shows_printed = shows_printed;
     settings.length = length::length(&source.plan(&target)?.plan.end);
     let mut place = work.place(source.as_mut()).map_err(Broken)?;
-    // In this process nobody would ask whether to go on until the run is over.
+    // An in-process run never polls for interrupts, so keep the default Ctrl-C handler.
     let halt = if work.in_process {
         Arc::default()
     } else {
@@ -257,7 +262,7 @@ fn made_again(
         until: None,
         halt: &halt,
     };
-    let mut make = |keep| {
+    let mut run_keeping = |keep| {
         let (number, target, mut report) = (0, target.clone(), None);
         let mut item = Some(Item {
             number,
@@ -268,17 +273,15 @@ fn made_again(
             report = Some(done);
             ControlFlow::Break(())
         });
-        made(worked, report)
+        report_or_failure(worked, report)
     };
-    let mut report = make(keep)?;
-    // It may be the story that took the memory, and no replica.
+    let mut report = run_keeping(keep)?;
+    // The event log, and not a replica, may have used up the memory.
     if report.line.record.check.as_deref() == Some(OUT_OF_MEMORY) {
-        let untold = make(Keep::Line)?;
-        if untold.line.record.verdict != Verdict::Lost {
-            warn(
-                "the story of this run is too long for a worker's memory: `--in-process` has no limit",
-            );
-            report = untold;
+        let unlogged = run_keeping(Keep::Line)?;
+        if unlogged.line.record.verdict != Verdict::Lost {
+            warn("the event log does not fit in a worker's memory; `--in-process` has no limit");
+            report = unlogged;
         }
     }
     let named = which.named(options);
@@ -289,7 +292,7 @@ fn made_again(
     })
 }
 
-fn made(worked: Result<(), Broken>, report: Option<Report>) -> Result<Report, Failed> {
+fn report_or_failure(worked: Result<(), Broken>, report: Option<Report>) -> Result<Report, Failed> {
     worked?;
     report.ok_or_else(|| Failed {
         status: exit::INTERRUPTED,
@@ -306,7 +309,7 @@ fn compared(report: &Report, options: &RunOptions) -> Option<Compared> {
 fn compare(origin: &Origin, record: &RunRecord, options: &RunOptions) -> Compared {
     match obstacle(origin, options) {
         Some(_) => Compared::Incomparable,
-        // A file that names no check says nothing of one.
+        // A reproducer that names no check accepts any.
         None if origin.digest == record.digest
             && (origin.check.is_none() || origin.check == record.check) =>
         {
@@ -316,7 +319,7 @@ fn compare(origin: &Origin, record: &RunRecord, options: &RunOptions) -> Compare
     }
 }
 
-/// Why the digests are not those of the same run, if they are not.
+/// Returns the reason why the digests cannot be compared, if there is one.
 fn obstacle(origin: &Origin, options: &RunOptions) -> Option<&'static str> {
     let is_other =
         |given: &Option<String>, had: Option<&String>| given.is_some() && given.as_ref() != had;
@@ -328,19 +331,20 @@ fn obstacle(origin: &Origin, options: &RunOptions) -> Option<&'static str> {
         || options.beyond_contract
         || !options.set.is_empty();
     if origin.digest == NO_DIGEST {
-        Some("the reproducer has none")
+        Some("the reproducer has no digest")
     } else if origin.edited {
         Some("the reproducer was edited")
     } else if origin.build != build::identity() {
-        Some("the reproducer is of another build")
+        Some("the reproducer is from another build")
     } else if other_options {
-        Some("these are other options")
+        Some("the options differ from the reproducer's")
     } else {
         None
     }
 }
 
-fn text(
+/// Formats the verdict, the violation and the digest, and with `-v` or for a pass the counters.
+fn header(
     record: &RunRecord,
     compared: Option<Compared>,
     origin: Option<&Origin>,
@@ -373,13 +377,13 @@ fn text(
         ));
     }
     for unmatched in &record.unmatched {
-        out.push_str(&format!("  never came: {unmatched}\n"));
+        out.push_str(&format!("  never reached: {unmatched}\n"));
     }
     let digest = match compared {
         None => "",
         Some(Compared::Same) => " (the reproducer's)",
         Some(Compared::Other) if origin.is_some_and(|origin| origin.digest == record.digest) => {
-            " (the reproducer's, and yet another check failed)"
+            " (the reproducer's, but a different check failed)"
         }
         Some(Compared::Other) => " (NOT the reproducer's)",
         Some(Compared::Incomparable) => {
@@ -393,7 +397,7 @@ fn text(
     {
         out.push_str(&format!("  the reproducer failed `{check}`\n"));
     }
-    // Of a failing run the card comes behind this, on the same screen.
+    // Leave room on the screen for the failure summary, which follows.
     let brief = record.verdict.is_failure() && global.verbose == 0;
     if !global.quiet && !brief {
         out.push_str(&format!(
@@ -413,7 +417,7 @@ fn text(
         for (name, list) in [
             ("faults", &record.faults),
             ("milestones", &record.milestones),
-            ("compared by checks", &record.checks),
+            ("comparisons per check", &record.checks),
         ] {
             if !list.is_empty() {
                 out.push_str(&format!("  {name}: {}\n", counts(list)));
@@ -421,7 +425,7 @@ fn text(
         }
         if let Some((reached, triggered)) = record.bug {
             out.push_str(&format!(
-                "  the planted bug was reached {reached} times and changed the outcome \
+                "  the injected bug was reached {reached} times and changed the outcome \
                  {triggered} times\n"
             ));
         }
@@ -429,7 +433,7 @@ fn text(
     out
 }
 
-/// The files that `--out` gets.
+/// The files that `--out` writes.
 const FILES: [&str; 4] = [REPRO, "history.jsonl", "tale.txt", PAGE];
 
 fn check_output(arguments: &ReplayArgs) -> Result<(), String> {
@@ -450,7 +454,9 @@ fn write(out: &Path, report: &Report, again: &str) -> Result<(), String> {
     for (name, content) in FILES.into_iter().zip(contents) {
         match content {
             Some(content) => put(&out.join(name), content).map_err(failed)?,
-            None => warn(&format!("this run left no {name}")),
+            None => warn(&format!(
+                "{name} was not written: the run recorded no data for it"
+            )),
         }
     }
     Ok(())
@@ -461,8 +467,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_that_was_not_made_says_whose_doing_that_is() {
-        let status = |worked| made(worked, None).expect_err("there is no report").status;
+    fn missing_report_is_an_interrupt_or_a_harness_error() {
+        let status = |worked| {
+            report_or_failure(worked, None)
+                .expect_err("there is no report")
+                .status
+        };
         assert_eq!(status(Ok(())), exit::INTERRUPTED);
         assert_eq!(status(Err(Broken(String::new()))), exit::HARNESS);
     }

@@ -1,11 +1,11 @@
-//! `synod shrink`: the smallest reproducer that still fails the same check.
+//! `synod shrink`: reduces a failing run to a small reproducer that fails the same check.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::json;
-use synod_reports::table::grouped;
+use synod_reports::table::{count, grouped};
 use synod_scenario::plan::Plan;
 use synod_sweep::cost::cpu_of_this;
 use synod_sweep::file::put;
@@ -29,20 +29,20 @@ Examples:
   synod shrink safety/weather-5 --seed 8 --bug accept-below-promise --out small.toml --budget 20
   synod shrink repro.toml --checks client --format json
 
-Whatever the run does not need to fail the same check is taken out of its plan: what comes after the \
-failure, faults, clients, operations, replicas, settings, weather. Of what is left each line says \
-whether it is needed, by trying. The same plan and budget give the same file, however many threads \
-there are; --time and Ctrl-C end the search with the best so far.
+Removes everything from the plan that the failure does not need: the time after the failure, faults, \
+clients, operations, replicas, non-default settings and background network faults. Each remaining \
+line is then tested, and a comment says whether it is needed. The same plan and budget give the same \
+file for any number of threads. --time and Ctrl-C stop the search and keep the best result so far.
 
-Exit status: 0 a reproducer was written, 4 what was given does not fail.")]
+Exit status: 0 if a reproducer was written, 4 if the given run does not fail.")]
 pub struct ShrinkArgs {
     #[command(flatten)]
     which: Which,
-    /// Where the reproducer goes [default: shrunk.toml beside the one that is given, or else
+    /// The output file [default: shrunk.toml beside the given reproducer, or else
     /// target/synod/shrunk/SCENARIO-SEED.toml]
     #[arg(long, short, env = "SYNOD_OUT", value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Millions of events that runs may take together
+    /// The maximum number of events in all trial runs together, in millions
     #[arg(
         long,
         env = "SYNOD_BUDGET",
@@ -51,13 +51,13 @@ pub struct ShrinkArgs {
         value_parser = units::count::<u64>(1..1_000_000),
     )]
     budget: u64,
-    /// End after so long with the best so far
+    /// Stop after this much wall-clock time and keep the best result so far
     #[arg(long, env = "SYNOD_TIME", value_name = "TIME", value_parser = units::duration)]
     time: Option<Duration>,
-    /// Threads [default: one for each core]
+    /// The number of threads [default: one per core]
     #[arg(long, short, env = "SYNOD_JOBS", value_name = "N", value_parser = units::workers)]
     jobs: Option<std::num::NonZero<usize>>,
-    /// The form of what goes to standard output
+    /// The format of standard output
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
@@ -84,7 +84,7 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
     let out = arguments
         .out
         .clone()
-        .unwrap_or_else(|| usual(arguments, &plan));
+        .unwrap_or_else(|| default_output(arguments, &plan));
     if arguments.out.is_none()
         && let Err(message) = guard.file_with_parents("--out", &out)
     {
@@ -99,21 +99,21 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
     let bar = terminal::progress(global, None);
     let budget = arguments.budget * 1_000_000;
     let case = case_of(spec, &origin, goal, jobs(arguments.jobs), budget, &halt);
-    if let Err(error) = writes(&out, &case.scribe.brief(&plan).text()) {
+    if let Err(error) = write_file(&out, &case.scribe.brief(&plan).text()) {
         return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
     }
     let shrunk = shrink(case, &plan, &mut |best, case| {
         bar.set_position(case.spent.runs);
-        bar.set_message(of(best));
-        // The best so far is there, whatever happens next.
-        let _ = writes(&out, &case.scribe.brief(best).text());
+        bar.set_message(size_of_plan(best));
+        // Save every improvement, so that it survives a crash or a kill.
+        let _ = write_file(&out, &case.scribe.brief(best).text());
     });
     bar.finish_and_clear();
     let shrunk = match shrunk {
         Ok(shrunk) => shrunk,
         Err(message) => return fail(exit::HARNESS, &message),
     };
-    if let Err(error) = writes(&out, &shrunk.file) {
+    if let Err(error) = write_file(&out, &shrunk.file) {
         return fail(exit::HARNESS, &format!("{}: {error}", out.display()));
     }
     let spent = cpu_of_this().zip(began);
@@ -122,7 +122,10 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
         Format::Human => print(&text(&plan, &shrunk, seconds)),
         Format::Json | Format::Jsonl => {
             let value = value(&plan, &shrunk, seconds, &out);
-            print(&(serde_json::to_string_pretty(&value).expect("plain data") + "\n"));
+            print(
+                &(serde_json::to_string_pretty(&value).expect("a JSON value can be serialized")
+                    + "\n"),
+            );
         }
     }
     say(&format!(
@@ -137,12 +140,12 @@ pub fn run(arguments: &ShrinkArgs, global: &Global) -> u8 {
     }
 }
 
-/// Where a reproducer goes when nobody says.
-fn usual(arguments: &ShrinkArgs, plan: &Plan) -> PathBuf {
+/// Returns the output file to use without `--out`.
+fn default_output(arguments: &ShrinkArgs, plan: &Plan) -> PathBuf {
     let given = Path::new(&arguments.which.target);
     if arguments.which.seed.is_none() {
         let name = match given.file_name() {
-            // What is read is not written over.
+            // Never overwrite the input.
             Some(name) if name == "shrunk.toml" => "shrunk-again.toml",
             _ => "shrunk.toml",
         };
@@ -152,31 +155,31 @@ fn usual(arguments: &ShrinkArgs, plan: &Plan) -> PathBuf {
     PathBuf::from(format!("target/synod/shrunk/{name}-{}.toml", plan.seed))
 }
 
-fn writes(path: &Path, text: &str) -> std::io::Result<()> {
+fn write_file(path: &Path, text: &str) -> std::io::Result<()> {
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder)?;
     }
     put(path, text)
 }
 
-fn of(plan: &Plan) -> String {
+fn size_of_plan(plan: &Plan) -> String {
     format!(
-        "{} faults and steps, {} replicas, {} operations",
-        pieces(plan),
-        plan.cluster.replicas,
-        plan.workload.operations
+        "{}, {} and {}",
+        count(pieces(plan) as u64, "step"),
+        count(plan.cluster.replicas.into(), "replica"),
+        count(plan.workload.operations.into(), "operation")
     )
 }
 
 fn text(from: &Plan, shrunk: &Shrunk, seconds: f64) -> String {
     format!(
-        "{}\n{}: {}\nfrom {} to {}\n{} lines of faults and decisions, {} with the settings; {} runs of {} \
-         events in {seconds:.1} CPU seconds{}\n",
+        "{}\n{}: {}\nShrunk from {} to {}.\nThe file has {} lines of faults and overrides, {} \
+                 including settings. Tried {} runs with {} events in {seconds:.1} CPU seconds{}.\n",
         shrunk.file,
         shrunk.record.check.as_deref().unwrap_or_default(),
         shrunk.record.message.as_deref().unwrap_or_default(),
-        of(from),
-        of(&shrunk.plan),
+        size_of_plan(from),
+        size_of_plan(&shrunk.plan),
         shrunk.decisions,
         shrunk.lines,
         grouped(shrunk.spent.runs),
@@ -184,7 +187,7 @@ fn text(from: &Plan, shrunk: &Shrunk, seconds: f64) -> String {
         if shrunk.is_done {
             ""
         } else {
-            "; more may be gained by a larger --budget or --time"
+            "; a larger --budget or --time may shrink it further"
         }
     )
 }
@@ -217,7 +220,7 @@ mod tests {
     use crate::{Cli, Command};
 
     fn status(words: &[&str]) -> u8 {
-        let cli = Cli::try_parse_from(words).expect("they are right");
+        let cli = Cli::try_parse_from(words).expect("the arguments are valid");
         match cli.command {
             Command::Shrink(arguments) => run(&arguments, &cli.global),
             Command::Replay(arguments) => crate::replay::run(&arguments, &cli.global),
@@ -226,8 +229,8 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_fail_is_not_shrunk() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn passing_or_missing_run_is_not_shrunk() {
+        let place = tempfile::tempdir().expect("a temporary folder can be created");
         let out = place.path().join("out.toml").display().to_string();
         let words = [
             "synod",
@@ -246,8 +249,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shrunk_is_replayed_and_shrunk_again() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn shrunk_file_can_be_replayed_and_shrunk_again() {
+        let place = tempfile::tempdir().expect("a temporary folder can be created");
         let out = place.path().join("new/out.toml").display().to_string();
         let mut words = vec!["synod", "-q", "--no-progress", "shrink", "smoke/healthy-3"];
         words.extend([
@@ -259,9 +262,9 @@ mod tests {
             &out,
         ]);
         assert_eq!(status(&words), exit::PASSED);
-        let text = std::fs::read_to_string(&out).expect("it was written");
+        let text = std::fs::read_to_string(&out).expect("the reproducer was written");
         assert!(text.lines().count() < 25, "{text}");
-        // Of the same build, so its digest is compared: not 5.
+        // The build is the same, so the digest is compared. A mismatch would give status 5.
         assert_eq!(
             status(&["synod", "-q", "replay", "--in-process", &out]),
             exit::FAILED
@@ -271,7 +274,7 @@ mod tests {
             exit::PASSED
         );
         let again = place.path().join("new/shrunk.toml");
-        let again = std::fs::read_to_string(again).expect("it is beside the one that was given");
+        let again = std::fs::read_to_string(again).expect("the output is beside the input");
         let lines = |text: &str| text.lines().count();
         assert!(lines(&again) <= lines(&text), "{again}");
     }

@@ -1,5 +1,5 @@
-//! `synod trace`: one run again, as something to look at or to load: text, lines of JSON, a page, or
-//! a trace for Perfetto.
+//! `synod trace`: replays one run and exports it as text, JSON lines, an HTML report or a Perfetto
+//! trace.
 
 use std::path::PathBuf;
 
@@ -18,7 +18,7 @@ use crate::replay::{Replayed, judged, replayed};
 use crate::terminal::{fail, print, say};
 use crate::which::Which;
 
-/// So many messages and happenings go into a trace for Perfetto.
+/// The maximum number of messages and other events in a Perfetto trace.
 const PERFETTO_ROWS: usize = 200_000;
 
 /// Arguments of `trace`.
@@ -31,16 +31,16 @@ Examples:
   synod trace safety/stale-read --seed 7 --as perfetto --out trace.json   for ui.perfetto.dev
   synod trace target/synod/latest/failures/agreement-1a2b3c4d/repro.toml --as html --out report.html
 
-A page is one file below 3 MB that needs no network. A long run is in it from beginning to end, and \
-                        message by message round its violation, or its end. The exit status is that \
-                        of the run, as in `replay`.")]
+The HTML report is a single file of less than 3 MB that works offline. It has an overview of the \
+whole run, and every message around the violation, or around the end if the run passes. The exit \
+status is that of the run, as with `replay`.")]
 pub struct TraceArgs {
     #[command(flatten)]
     which: Which,
-    /// What to make of it
+    /// The output format
     #[arg(long = "as", env = "SYNOD_AS", value_enum, value_name = "FORM")]
     form: Form,
-    /// Write it into this file instead of standard output
+    /// Write to this file instead of standard output
     #[arg(long, short, env = "SYNOD_OUT", value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -49,16 +49,16 @@ pub struct TraceArgs {
     work: WorkOptions,
 }
 
-/// The form of a trace.
+/// The output format of `trace`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 enum Form {
-    /// A line an event, every message too
+    /// The event log, including every message
     Text,
-    /// The same as lines of JSON
+    /// The event log as JSON lines
     Jsonl,
-    /// A page: a picture to zoom, filter and walk through
+    /// An HTML report with an interactive space-time diagram
     Html,
-    /// Chrome's JSON trace format
+    /// Chrome's JSON trace format, for ui.perfetto.dev
     Perfetto,
 }
 
@@ -81,28 +81,32 @@ pub fn run(arguments: &TraceArgs, global: &Global) -> u8 {
         Err(failed) => return failed.told(),
     };
     let Replayed { report, again, .. } = &replayed;
-    let Some(written) = written(arguments.form, report, again) else {
+    let Some(output) = export(arguments.form, report, again) else {
         let record = &report.line.record;
         let message = record.message.as_deref().unwrap_or("nothing was recorded");
         let ended = format!("{}: {message}", record.verdict.name());
         return fail(judged(&replayed, &arguments.run), &ended);
     };
     match &arguments.out {
-        None => print(&written),
+        None => print(&output),
         Some(file) => {
-            if let Err(error) = put(file, &written) {
+            if let Err(error) = put(file, &output) {
                 return fail(exit::HARNESS, &format!("{}: {error}", file.display()));
             }
             if !global.quiet {
-                say(&format!("{} of {} bytes", file.display(), written.len()));
+                say(&format!(
+                    "wrote {} ({} bytes)",
+                    file.display(),
+                    output.len()
+                ));
             }
         }
     }
     judged(&replayed, &arguments.run)
 }
 
-/// The trace; none when the run left nothing that one could be made of.
-fn written(form: Form, report: &Report, again: &str) -> Option<String> {
+/// Returns the run in the given format, or `None` if nothing was recorded, as after a hang.
+fn export(form: Form, report: &Report, again: &str) -> Option<String> {
     match form {
         Form::Html => report.html(again),
         Form::Perfetto => {
@@ -114,7 +118,7 @@ fn written(form: Form, report: &Report, again: &str) -> Option<String> {
         Form::Text => Some(text_of(&report.tale, Depth::Wire)),
         Form::Jsonl => {
             let lines = report.tale.iter();
-            let json = |line| serde_json::to_string(line).expect("plain data") + "\n";
+            let json = |line| serde_json::to_string(line).expect("a line can be serialized") + "\n";
             Some(lines.map(json).collect())
         }
     }
@@ -126,9 +130,9 @@ mod tests {
     use serde_json::Value;
     use std::ffi::OsString;
 
-    /// What the command writes of a short run, and how it ends.
+    /// Traces a short run, and returns the exit status and the output.
     fn traced(form: &str, options: &[&str]) -> (u8, String) {
-        let folder = tempfile::tempdir().expect("a folder");
+        let folder = tempfile::tempdir().expect("a temporary folder can be created");
         let out = folder.path().join("out");
         let fixed = [
             "synod",
@@ -149,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_is_written_in_each_form() {
+    fn run_is_exported_in_each_format() {
         let (status, text) = traced("text", &[]);
         assert_eq!(status, exit::PASSED);
         let (_, lines) = traced("jsonl", &[]);
@@ -159,14 +163,16 @@ mod tests {
         let (_, page) = traced("html", &[]);
         assert!(page.contains("replay smoke/healthy-3 --seed 1") && page.ends_with("</html>\n"));
         let (_, trace) = traced("perfetto", &[]);
-        let trace: Value = serde_json::from_str(&trace).expect("JSON");
-        let events = trace["traceEvents"].as_array().expect("a list");
+        let trace: Value = serde_json::from_str(&trace).expect("the trace is JSON");
+        let events = trace["traceEvents"]
+            .as_array()
+            .expect("the events are an array");
         let arrows = |phase: &str| events.iter().filter(|one| one["ph"] == phase).count();
         assert!(arrows("s") > 300 && arrows("s") == arrows("f"));
     }
 
     #[test]
-    fn the_status_is_that_of_the_run_and_its_options_are_in_the_line_to_paste() {
+    fn failed_run_sets_the_status_and_its_replay_command_keeps_the_options() {
         let options = [
             "--set",
             "heal.at=100ms",

@@ -1,6 +1,7 @@
-//! The failures of a sweep made small, once it is over: the first of them, each within the same
-//! budget of events, so that shards that are merged have the same files as the sweep that was not
-//! sharded.
+//! Shrinks the first failures of a finished sweep.
+//!
+//! Each failure has the same event budget, so merged shards have the same files as an unsharded
+//! sweep.
 
 use std::ops::ControlFlow;
 use std::{fs, io};
@@ -16,23 +17,23 @@ use crate::roster::Roster;
 use crate::settings::{Item, Keep};
 use crate::smaller::Smaller;
 
-/// So many failures at most are made small.
+/// The maximum number of failures that a sweep shrinks.
 pub const MOST: usize = 5;
 
-/// What became of a failure.
+/// The shrunk reproducer of a failure, or the reason why there is none.
 pub type Became = Result<Smaller, String>;
 
-/// Whether this failure is one that can be tried again and again.
-fn can_be_tried(failure: &Failure) -> bool {
-    let endless = [Verdict::Lost, Verdict::Nondeterministic].map(Verdict::name);
-    failure.repro.is_some() && !endless.contains(&&*failure.class)
+/// Returns whether the failure has a reproducer whose runs terminate and are deterministic.
+fn is_shrinkable(failure: &Failure) -> bool {
+    let unrepeatable = [Verdict::Lost, Verdict::Nondeterministic].map(Verdict::name);
+    failure.repro.is_some() && !unrepeatable.contains(&&*failure.class)
 }
 
-/// Makes the first failures small, and writes each beside its reproducer. What became of them, in
-/// the order of the failures; none of those that were not tried.
+/// Shrinks the first [`MOST`] failures that are not known, and writes each result beside its
+/// reproducer. Returns one entry per failure, which is `None` if it was skipped.
 ///
 /// # Errors
-/// When no worker can be started, or a file cannot be written.
+/// Fails if no worker can be started or a file cannot be written.
 pub fn shrink_failures(
     info: &RunInfo,
     failures: &[Failure],
@@ -48,17 +49,18 @@ pub fn shrink_failures(
         .enumerate()
         .filter(|(_, failure)| !info.is_known(failure))
         .take(MOST)
-        .filter(|(_, failure)| can_be_tried(failure))
+        .filter(|(_, failure)| is_shrinkable(failure))
         .map(|(number, failure)| Item {
             number: number as u64,
             target: roster.repeat(&failure.scenario, failure.seed),
             keep: Keep::Shrunk(info.shrink),
         });
-    let mut became: Vec<Option<Became>> = failures.iter().map(|_| None).collect();
+    let mut outcomes: Vec<Option<Became>> = failures.iter().map(|_| None).collect();
     let mut unwritten = None;
     let worked = pool.work(place, &mut || items.next(), &mut |report| {
-        let number = usize::try_from(report.number).expect("it is one of ours");
-        let smaller = of(report);
+        let number =
+            usize::try_from(report.number).expect("the number is an index into the failures");
+        let smaller = outcome_of(report);
         if let Ok(smaller) = &smaller {
             let file = folder
                 .of_failure(&failures[number].fingerprint)
@@ -67,20 +69,20 @@ pub fn shrink_failures(
                 unwritten.get_or_insert(failed(error));
             }
         }
-        became[number] = Some(smaller);
+        outcomes[number] = Some(smaller);
         ControlFlow::Continue(())
     });
     match (worked, unwritten) {
         (Err(Broken(reason)), _) | (Ok(()), Some(reason)) => Err(reason),
-        (Ok(()), None) => Ok(became),
+        (Ok(()), None) => Ok(outcomes),
     }
 }
 
-/// Takes away what is left of failures that are not among the first: of a sweep that went on, or of a
-/// shard that had fewer of them.
+/// Removes the shrunk files of failures that are no longer among the first [`MOST`]. Such files
+/// remain after a sweep is resumed or shards are merged.
 ///
 /// # Errors
-/// When a file cannot be taken away.
+/// Fails if a file cannot be removed.
 pub fn keep_first(info: &RunInfo, failures: &[Failure], folder: &Folder) -> io::Result<()> {
     let counting = failures.iter().filter(|failure| !info.is_known(failure));
     for failure in counting.skip(MOST) {
@@ -91,8 +93,8 @@ pub fn keep_first(info: &RunInfo, failures: &[Failure], folder: &Folder) -> io::
     Ok(())
 }
 
-/// A job that came to no end has a line that says so.
-fn of(report: Report) -> Became {
+/// Returns the job's result. If the job hung or crashed, its record gives the reason.
+fn outcome_of(report: Report) -> Became {
     report.shrunk.unwrap_or_else(|| {
         let record = report.line.record;
         Err(record

@@ -1,4 +1,4 @@
-//! A failing run, and what has to be known of it to make it small.
+//! Sets up the shrinker for one failing run, and runs it as a worker's job.
 
 use serde::{Deserialize, Serialize};
 use synod_core::run::RunSpec;
@@ -10,18 +10,18 @@ use crate::shrink::case::{Case, Goal, Spent};
 use crate::shrink::search::{Shrunk, shrink};
 use crate::source::Origin;
 
-/// A run that was made small, in a worker.
+/// The result of a shrink job.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Smaller {
     /// The reproducer's TOML.
     pub file: String,
-    /// Its lines of faults and single decisions.
+    /// The number of lines of faults, steps and overrides in the file.
     pub decisions: usize,
-    /// Nothing smaller was found that was left to try.
+    /// Whether the search finished before its budget ran out.
     pub is_done: bool,
 }
 
-/// The case of this run, which failed so. `budget` is in events.
+/// Creates the [`Case`] for a run that fails with `goal`. `budget` is in events.
 #[must_use]
 pub fn case_of<'a>(
     spec: RunSpec,
@@ -33,7 +33,7 @@ pub fn case_of<'a>(
 ) -> Case<'a> {
     Case {
         goal,
-        // What is written down on the way has other digests than the run that was given.
+        // Intermediate files describe different runs, so they must not carry the original digest.
         scribe: Scribe::new(Repro {
             digest: None,
             ..repro_of(&spec.plan, origin)
@@ -49,10 +49,10 @@ pub fn case_of<'a>(
     }
 }
 
-/// Makes this run small, within so many events, and as long as that takes.
+/// Shrinks a run on one thread, with a `budget` in events and no time limit.
 ///
 /// # Errors
-/// When it cannot be written down as a plan that fails in the same way.
+/// Fails if the run cannot be written as a reproducer that fails in the same way.
 pub fn smaller(
     spec: &RunSpec,
     origin: &Origin,
@@ -82,7 +82,7 @@ mod tests {
     use synod_scenario::plan::samples;
 
     #[test]
-    fn what_is_written_on_the_way_names_no_digest() {
+    fn intermediate_files_have_no_digest() {
         let plan = samples::plan(3);
         let origin = Origin {
             subject: default_subject().to_owned(),

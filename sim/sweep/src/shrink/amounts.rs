@@ -1,5 +1,5 @@
-//! The amounts in a file: times, rates, sizes and counts, each in its place, and rounder ones to try
-//! instead.
+//! Finds the amounts in a reproducer file (times, rates, sizes and counts), and proposes other
+//! values for them.
 
 use std::ops::Range;
 
@@ -7,43 +7,43 @@ use synod_scenario::units::{Count, Offset, Rate, Size, Time, Unit, parse, show};
 
 use crate::shrink::brief::Brief;
 
-/// What an amount counts.
+/// The unit of an amount.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     /// Nanoseconds.
     Time,
-    /// Nanoseconds either way.
+    /// Nanoseconds, possibly negative.
     Offset,
     /// Parts per million.
     Rate,
     /// Bytes.
     Size,
-    /// Things.
+    /// A plain number.
     Count,
 }
 
-/// An amount in a file.
+/// A number in a reproducer file, with its position.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Amount {
-    /// The key in front of it.
+    /// The TOML key to which the amount belongs.
     pub key: String,
-    /// Whether it stands among the lists, and not among the settings.
+    /// Whether the amount is in [`Brief::lists`], as opposed to [`Brief::settings`].
     pub listed: bool,
-    /// Its line there.
+    /// The index of its line in that list.
     pub line: usize,
-    /// Its place in the line, quotes included.
+    /// Its byte range in the line, including any quotes.
     place: Range<usize>,
-    /// What it counts.
+    /// Its unit.
     pub kind: Kind,
-    /// How much, in the smallest unit.
+    /// Its value, in that unit.
     pub value: i64,
 }
 
-/// What is shorter, in nanoseconds, is no simpler.
-const MOMENT: i64 = 1_000_000;
+/// One millisecond in nanoseconds. A shorter time is no easier to read.
+const MILLISECOND: i64 = 1_000_000;
 
-/// Keys whose numbers are names, shapes, or what is asked of the engine, and no amounts.
-const NAMES: [&str; 12] = [
+/// Keys whose numbers must not change: identifiers, the cluster's shape, and required time limits.
+const FIXED_KEYS: [&str; 12] = [
     "format",
     "seed",
     "number",
@@ -59,7 +59,7 @@ const NAMES: [&str; 12] = [
 ];
 
 impl Amount {
-    /// All amounts of a file: first those of its settings, then those of its lists.
+    /// Returns all amounts of a file, those of the settings first.
     #[must_use]
     pub fn all(brief: &Brief) -> Vec<Self> {
         let mut all = Vec::new();
@@ -96,7 +96,7 @@ impl Amount {
             if rest[length..].starts_with(" =") {
                 word.clone_into(&mut key);
             } else if let Some((kind, value)) = amount(word)
-                && !NAMES.contains(&key.as_str())
+                && !FIXED_KEYS.contains(&key.as_str())
             {
                 all.push(Self {
                     key: key.clone(),
@@ -112,7 +112,7 @@ impl Amount {
         all
     }
 
-    /// The file with another amount here.
+    /// Returns `brief` with this amount replaced by `value`.
     #[must_use]
     pub fn set(&self, brief: &Brief, value: i64) -> Brief {
         let mut other = brief.clone();
@@ -125,7 +125,7 @@ impl Amount {
         other
     }
 
-    /// This much of what it counts, as a file has it.
+    /// Formats `value` as a TOML value of this amount's unit.
     fn written(&self, value: i64) -> String {
         match self.kind {
             Kind::Count => value.to_string(),
@@ -133,7 +133,7 @@ impl Amount {
         }
     }
 
-    /// This much of what it counts, for people.
+    /// Formats `value` with this amount's unit, without quotes.
     #[must_use]
     pub fn shown(&self, value: i64) -> String {
         match self.kind {
@@ -145,14 +145,18 @@ impl Amount {
         }
     }
 
-    /// Rounder amounts, the roundest first. How long a fault holds, or how much it is, may be less as
-    /// well.
+    /// Returns rounder values to try, the roundest first. For the duration or intensity of a fault,
+    /// smaller values come before them.
     #[must_use]
     pub fn rounder(&self) -> Vec<i64> {
         let value = self.value;
         let mut all = Vec::new();
         if ["hold", "by", "later", "sectors", "deaths"].contains(&self.key.as_str()) {
-            let least = if self.kind == Kind::Time { MOMENT } else { 1 };
+            let least = if self.kind == Kind::Time {
+                MILLISECOND
+            } else {
+                1
+            };
             let less = [value / 16, value / 4, value / 2].map(|less| rounded(less, 1).0);
             all.extend(less.into_iter().filter(|less| *less >= least));
         }
@@ -171,12 +175,12 @@ impl Amount {
 }
 
 impl Amount {
-    /// Less and less of it.
+    /// Returns smaller values, in descending order.
     #[must_use]
     pub fn less(&self) -> Vec<i64> {
         let value = self.value;
-        self.apart([
-            value - near(value),
+        self.distinct_rounded([
+            value - tenth(value),
             value / 2,
             value / 4,
             value / 10,
@@ -184,17 +188,17 @@ impl Amount {
         ])
     }
 
-    /// More and more of it.
+    /// Returns larger values, in ascending order.
     #[must_use]
     pub fn more(&self) -> Vec<i64> {
-        // More than no time is a moment, and not a nanosecond.
+        // Grow a zero time from a millisecond instead of a nanosecond.
         let value = match (self.kind, self.value) {
-            (Kind::Time, 0) => MOMENT,
+            (Kind::Time, 0) => MILLISECOND,
             (_, value) => value,
         };
         let times = |factor| value.saturating_mul(factor);
-        self.apart([
-            value + near(value),
+        self.distinct_rounded([
+            value + tenth(value),
             value + value / 2,
             times(3),
             times(10),
@@ -202,8 +206,8 @@ impl Amount {
         ])
     }
 
-    /// A round amount in the middle of these ends, or of the part near the lower one; none when it is
-    /// there, or there is no room.
+    /// Returns a round value in the middle of `low..=min(high, 4 * low)`. Returns `None` if the
+    /// current value already has a margin of 2x on both sides, or there is no such value.
     #[must_use]
     pub fn middle(&self, [low, high]: [i64; 2]) -> Option<i64> {
         let has_room = self.value / 2 >= low && high / 2 >= self.value;
@@ -221,8 +225,8 @@ impl Amount {
             .filter(|value| *value != self.value)
     }
 
-    /// Those of these that are others, in two digits.
-    fn apart(&self, values: [i64; 5]) -> Vec<i64> {
+    /// Rounds `values` down to two significant digits, and drops duplicates and the current value.
+    fn distinct_rounded(&self, values: [i64; 5]) -> Vec<i64> {
         let mut values: Vec<i64> = values.map(|value| rounded(value, 2).0).into();
         let signed = self.kind == Kind::Offset;
         values.retain(|value| *value != self.value && (signed || *value >= 0));
@@ -231,13 +235,13 @@ impl Amount {
     }
 }
 
-/// A tenth of it, or one.
-const fn near(value: i64) -> i64 {
+/// Returns a tenth of the magnitude of `value`, and at least 1.
+const fn tenth(value: i64) -> i64 {
     let tenth = value.abs() / 10;
     if tenth == 0 { 1 } else { tenth }
 }
 
-/// The nearest amounts below and above with so many digits that are not zero.
+/// Rounds `value` to `digits` significant digits, towards zero and away from zero.
 fn rounded(value: i64, digits: u32) -> (i64, i64) {
     let magnitude = value.unsigned_abs();
     let length = magnitude.checked_ilog10().unwrap_or(0) + 1;
@@ -251,8 +255,7 @@ fn rounded(value: i64, digits: u32) -> (i64, i64) {
     (signed(low), signed(high))
 }
 
-/// What a word of a file counts, if it is an amount.
-/// The length of the basic string that `text` starts with, quotes included.
+/// Returns the length of the TOML basic string that `text` starts with, including its quotes.
 fn string_length(text: &str) -> usize {
     let mut is_escaped = false;
     let end = text.bytes().skip(1).position(|byte| {
@@ -263,6 +266,7 @@ fn string_length(text: &str) -> usize {
     end.map_or(text.len(), |end| end + 2)
 }
 
+/// Parses a TOML token as an amount.
 fn amount(word: &str) -> Option<(Kind, i64)> {
     let Some(inner) = word.strip_prefix('"') else {
         return word.parse().ok().map(|value| (Kind::Count, value));
@@ -290,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn amounts_are_found_and_names_are_not() {
+    fn identifiers_and_time_limits_are_not_amounts() {
         let brief = brief(&[
             "progress-within = \"3200ms\"",
             "first-answer-within = \"1100ms\"",
@@ -320,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn user_text_holds_no_amounts() {
+    fn user_text_has_no_amounts() {
         let brief = brief(&[
             r#"invoke = { client = "c1", key = "12", op = "put", value = "5s" }"#,
             r#"bit-rot = { files = "a\" 12 \\" }"#,
@@ -329,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn rounder_amounts_are_the_roundest_first_and_never_the_same() {
+    fn rounder_values_are_distinct_and_roundest_first() {
         let of = |line: &str| Amount::all(&brief(&[line]))[0].rounder();
         let ms = |all: Vec<i64>| all.into_iter().map(|ns| ns / 1_000_000).collect::<Vec<_>>();
         assert_eq!(
@@ -337,13 +341,13 @@ mod tests {
             [1000, 2000, 1300, 1400, 1380, 1390]
         );
         assert_eq!(ms(of("hold = \"400ms\"")), [20, 100, 200]);
-        assert!(of("hold = \"1ms\"").is_empty(), "nothing is shorter");
+        assert!(of("hold = \"1ms\"").is_empty(), "1 ms is the minimum");
         assert_eq!(of("by = \"-2500ms\"").last(), Some(&-3_000_000_000));
         assert!(of("operations = 9").is_empty());
     }
 
     #[test]
-    fn the_middle_is_round_and_not_far_up() {
+    fn middle_is_round_and_near_the_lower_end() {
         let brief = brief(&["hold = \"180ms\""]);
         let hold = &Amount::all(&brief)[0];
         let ms = |low: i64, high: i64| {
@@ -357,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn an_amount_is_tried_nearby_before_far_away() {
+    fn nearby_values_are_tried_first() {
         let brief = brief(&["hold = \"200ms\""]);
         let all = Amount::all(&brief);
         let ms = |all: Vec<i64>| all.into_iter().map(|ns| ns / 1_000_000).collect::<Vec<_>>();

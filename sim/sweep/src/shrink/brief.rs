@@ -1,5 +1,7 @@
-//! A plan in as few lines as the format allows: an entry is left out when the file that lacks it
-//! means the same. So no default is known here; the reader of scenarios knows them all.
+//! Writes a plan as a reproducer with as few lines as possible.
+//!
+//! A setting is omitted if the file parses to the same plan without it, so this module needs no
+//! knowledge of the defaults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,28 +15,28 @@ use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::{to_toml, to_toml_titled};
 
-/// Reads plans back, and writes them.
+/// Converts between plans and minimal reproducer files.
 pub struct Scribe {
     names: Names,
     repro: Repro,
 }
 
-/// A setting's place: its section, and its key.
+/// The TOML section and key of a setting.
 pub type Place = (String, String);
 
-/// A plan as lines: what comes before the settings, the settings, and what is a list.
+/// A reproducer file, split into lines that can be edited separately.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Brief {
-    /// `format`, title and `[repro]`.
+    /// The lines of `format`, `title`, `why` and `[repro]`.
     pub head: Vec<String>,
-    /// The settings that are written, as `key = value`, by their places.
+    /// The `key = value` line of each setting in the file, with its section and key.
     pub settings: Vec<(Place, String)>,
-    /// Overrides and steps.
+    /// The lines of the array tables, such as `[[override]]` and `[[step]]`.
     pub lists: Vec<String>,
 }
 
 impl Brief {
-    /// Takes a pinned plan apart.
+    /// Splits the TOML of a pinned plan.
     fn of(text: &str) -> Self {
         let mut brief = Self {
             head: Vec::new(),
@@ -64,7 +66,7 @@ impl Brief {
         brief
     }
 
-    /// The same with these settings alone.
+    /// Returns a copy with only the settings that satisfy `kept`.
     fn with(&self, kept: impl Fn(&Place) -> bool) -> Self {
         Self {
             settings: self
@@ -77,13 +79,13 @@ impl Brief {
         }
     }
 
-    /// The same without these settings.
+    /// Returns a copy without the settings that satisfy `gone`.
     #[must_use]
     pub fn without(&self, gone: impl Fn(&Place) -> bool) -> Self {
         self.with(|place| !gone(place))
     }
 
-    /// The lines of each fault, step or single decision in [`Self::lists`], its empty line included.
+    /// Returns the range of each table in [`Self::lists`], including its trailing empty line.
     #[must_use]
     pub fn blocks(&self) -> Vec<Range<usize>> {
         let starts = self
@@ -101,24 +103,24 @@ impl Brief {
             .collect()
     }
 
-    /// The same where one of its [`Self::blocks`] does nothing. Of a step stays what it waits for, so that
-    /// faults behind it come when they came.
+    /// Returns a copy in which one of the [`Self::blocks`] has no effect. A scripted step keeps its
+    /// delay, so that later steps run at the same times.
     #[must_use]
     pub fn with_idle(&self, block: &Range<usize>) -> Self {
         let lines = &self.lists[block.clone()];
         let has = |key: &str| lines.iter().any(|line| line.starts_with(key));
-        // Faults that were drawn wait for no step, and no step for them.
-        let apart = has("at = ") && has("hold = ") && !has("line = ");
+        // A nemesis fault is independent of the script, so no step depends on its timing.
+        let is_nemesis = has("at = ") && has("hold = ") && !has("line = ");
         let waits = |line: &&String| line.starts_with("after = ") || line.starts_with("at = ");
         let mut left = self.without_block(block);
-        if let (false, Some(when)) = (apart, lines.iter().find(waits)) {
+        if let (false, Some(when)) = (is_nemesis, lines.iter().find(waits)) {
             let idle = ["[[step]]", when, "sleep = \"0s\"", ""].map(str::to_owned);
             left.lists.splice(block.start..block.start, idle);
         }
         left
     }
 
-    /// The same without one of its [`Self::blocks`].
+    /// Returns a copy without one of the [`Self::blocks`].
     #[must_use]
     pub fn without_block(&self, block: &Range<usize>) -> Self {
         let mut left = self.clone();
@@ -126,7 +128,7 @@ impl Brief {
         left
     }
 
-    /// All lines, each with the section that it opens in front of it.
+    /// Returns all lines of the file, including section headers.
     #[must_use]
     pub fn lines(&self) -> Vec<String> {
         let mut lines = self.head.clone();
@@ -145,20 +147,20 @@ impl Brief {
         lines
     }
 
-    /// The file.
+    /// Returns the text of the file.
     #[must_use]
     pub fn text(&self) -> String {
         self.lines().join("\n") + "\n"
     }
 
-    /// Lines that say something of faults and single decisions.
+    /// Returns the number of non-empty lines of faults, steps and overrides.
     #[must_use]
     pub fn decisions(&self) -> usize {
-        let says = |line: &&String| !line.is_empty();
-        self.lists.iter().filter(says).count()
+        let has_text = |line: &&String| !line.is_empty();
+        self.lists.iter().filter(has_text).count()
     }
 
-    /// Lines that say something, beside the head.
+    /// Returns the number of non-empty lines after the head.
     #[must_use]
     pub fn length(&self) -> usize {
         let sections: BTreeSet<&str> = self
@@ -171,7 +173,7 @@ impl Brief {
 }
 
 impl Scribe {
-    /// One for reproducers of this origin.
+    /// Creates a writer whose files have `repro` as their `[repro]` section.
     #[must_use]
     pub fn new(repro: Repro) -> Self {
         Self {
@@ -180,7 +182,7 @@ impl Scribe {
         }
     }
 
-    /// One that says what this run showed.
+    /// Records the failed check and the digest of `record` in the `[repro]` section.
     #[must_use]
     pub fn of(mut self, record: &RunRecord) -> Self {
         self.repro.check.clone_from(&record.check);
@@ -188,7 +190,7 @@ impl Scribe {
         self
     }
 
-    /// The file with this title and reason, and all that is known of its origin.
+    /// Returns `brief` with the given `title` and `why`, and the complete `[repro]` section.
     #[must_use]
     pub fn titled(&self, brief: &Brief, plan: &Plan, title: &str, why: &str) -> Brief {
         let mut titled = brief.clone();
@@ -196,14 +198,14 @@ impl Scribe {
         titled
     }
 
-    /// The kinds of messages that a file can name. None, where nobody reads them.
+    /// Returns the message kinds that a file can name, which are none without a message reader.
     #[must_use]
     pub fn message_kinds(&self) -> Vec<&'static str> {
         self.names
             .of(Naming::Message, self.repro.subject.as_deref())
     }
 
-    /// The plan of a file; none when it cannot be read.
+    /// Parses a file into its plan. Returns `None` if the file is invalid.
     #[must_use]
     pub fn read(&self, text: &str) -> Option<Plan> {
         let scenario = parse("shrunk", text, &[], &self.names).ok()?;
@@ -214,20 +216,20 @@ impl Scribe {
         Some(draw(&scenario, seed).without_lines())
     }
 
-    /// The plan as it is read back; none when it cannot be written as it is.
+    /// Writes `plan` and reads it back. Returns `None` if that changes the plan.
     #[must_use]
     pub fn settled(&self, plan: &Plan) -> Option<Plan> {
         self.read(&to_toml(plan, &self.repro))
             .filter(|read| read == plan)
     }
 
-    /// The plan in few lines.
+    /// Returns the shortest file that parses to `plan`.
     #[must_use]
     pub fn brief(&self, plan: &Plan) -> Brief {
         let whole = Brief::of(&to_toml(plan, &self.repro));
         let same = |brief: &Brief| self.read(&brief.text()).as_ref() == Some(plan);
         let mut brief = self.needed(plan, &whole);
-        // One by one: what is default beside the others that are written.
+        // A default can depend on other settings, so try to drop each remaining setting too.
         for (place, _) in brief.settings.clone() {
             let without = brief.without(|other| *other == place);
             if same(&without) {
@@ -241,7 +243,8 @@ impl Scribe {
         if same(&unnumbered) { unnumbered } else { brief }
     }
 
-    /// Writes more and more of what a file without it means otherwise.
+    /// Starts from a file with almost no settings, and adds those that parse to a wrong value until
+    /// the file gives `plan`.
     fn needed(&self, plan: &Plan, whole: &Brief) -> Brief {
         let mut kept: BTreeSet<Place> = BTreeSet::new();
         kept.insert(("cluster".to_owned(), "replicas".to_owned()));
@@ -281,7 +284,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_step_that_does_nothing_keeps_its_time_and_a_fault_that_was_drawn_goes() {
+    fn disabled_step_keeps_its_delay_and_nemesis_fault_is_removed() {
         let brief = Brief::of(
             "format = 1\n\n[[step]]\nnumber = 1\nat = \"1s\"\nhold = \"2s\"\npause = \"r1\"\n\n\
              [[step]]\nline = 7\nafter = \"300ms\"\nkill = \"r1\"\n\n[[step]]\nline = 9\nheal = \"all\"\n",

@@ -1,8 +1,10 @@
-//! What must fail, and the trying of plans: in order, on all threads, and the first that fails wins.
+//! Defines the failure that shrinking must preserve, and runs candidate plans in parallel.
+//!
+//! The first failing candidate in list order wins, whichever thread finishes first.
 
 #![expect(
     clippy::disallowed_methods,
-    reason = "whole runs are tried beside each other; which thread makes one never shows in it"
+    reason = "threads execute whole runs, whose results do not depend on the thread"
 )]
 
 use std::collections::BTreeSet;
@@ -21,25 +23,25 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::shrink::brief::{Brief, Scribe};
 
-/// So many candidates are tried before the budget is looked at.
+/// The number of candidates that are run between two checks of the budget.
 const CHUNK: usize = 32;
-/// The stack of a thread that makes runs: that of a main thread.
+/// The stack size of a worker thread in bytes, which equals that of a main thread.
 const STACK: usize = 8 << 20;
 
-/// A failure that must stay.
+/// The failure that a candidate must reproduce.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Goal {
-    /// Its class.
+    /// The verdict.
     pub class: Verdict,
-    /// The check.
+    /// The name of the failed check.
     pub check: String,
-    /// Of a contract or a panic, its place in the sources: one of them is not another. Of a script,
-    /// what it expected. Of an audit, the check that failed in its fork.
+    /// What distinguishes failures of the same check: the source location of an assertion or panic,
+    /// the text of an expectation, or the check that failed inside an audit's fork.
     pub site: Option<String>,
 }
 
 impl Goal {
-    /// The failure of this run; none when it does not fail.
+    /// Returns the failure of a run, or `None` if it did not fail.
     #[must_use]
     pub fn of(record: &RunRecord) -> Option<Self> {
         let check = record
@@ -59,19 +61,19 @@ impl Goal {
         })
     }
 
-    /// Whether this run fails so.
+    /// Returns whether `record` has this failure.
     #[must_use]
     pub fn is_met(&self, record: &RunRecord) -> bool {
         Self::of(record).as_ref() == Some(self)
     }
 }
 
-/// A plan that may do, or a file that holds one.
+/// A plan to try.
 #[derive(Clone, Debug)]
 pub enum Candidate {
-    /// A plan.
+    /// A plan as a value.
     Plan(Box<Plan>),
-    /// A file.
+    /// A plan as the lines of a reproducer file.
     File(Box<Brief>),
 }
 
@@ -87,29 +89,31 @@ impl From<Brief> for Candidate {
     }
 }
 
-/// What a script expected, without the place where, and without what was found.
+/// Extracts the expectation from a failure message, without its location and the observed result.
 fn expected(message: &str) -> &str {
     let what = message.split_once(": ").map_or(message, |(_, what)| what);
     what.split_once(';').map_or(what, |(what, _)| what)
 }
 
-/// The check that an audit names behind its circumstances; none where nobody answered.
+/// Extracts the check that an audit's message names in parentheses. A message about missing
+/// replies names none.
 fn check_inside(message: &str) -> Option<&str> {
     let (before, _) = message.split_once("): ")?;
     before.rsplit_once('(').map(|(_, check)| check)
 }
 
-/// What a script asks and expects, and when: what it expects means nothing without it.
+/// The context of a failed expectation, which shrinking must preserve. Without the steps before
+/// it, an expectation could fail for a trivial reason.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Ground {
-    /// Its steps that are no faults, in their order.
+    /// The script's steps other than faults, in order.
     verbs: Vec<Verb>,
-    /// It failed before the heal.
+    /// Whether the expectation failed before the heal.
     before_heal: bool,
 }
 
 impl Ground {
-    /// That of a run that failed an expectation; none of others.
+    /// Returns the context if the run failed an expectation.
     fn of(plan: &Plan, record: &RunRecord) -> Option<Self> {
         (record.check.as_deref() == Some(EXPECTATION)).then(|| Self {
             verbs: verbs(plan).cloned().collect(),
@@ -117,8 +121,9 @@ impl Ground {
         })
     }
 
-    /// Whether this run stands on it as well, up to where it failed.
-    fn bears(&self, plan: &Plan, record: &RunRecord) -> bool {
+    /// Returns whether a run has the same context: its steps are a prefix of the original steps, and
+    /// it fails before the heal if the original did.
+    fn is_preserved_by(&self, plan: &Plan, record: &RunRecord) -> bool {
         let mut had = self.verbs.iter();
         verbs(plan).all(|verb| had.next() == Some(verb))
             && (!self.before_heal || is_before_heal(plan, record))
@@ -130,103 +135,103 @@ fn verbs(plan: &Plan) -> impl Iterator<Item = &Verb> {
     all.filter(|verb| !matches!(verb, Verb::Inject { .. }))
 }
 
-/// Whether this run of the plan ended before the heal.
+/// Returns whether the run ended before the heal.
 fn is_before_heal(plan: &Plan, record: &RunRecord) -> bool {
     record.virtual_seconds * 1e9 < plan.heal.at.0 as f64
 }
 
-/// A candidate that fails as it must.
+/// A candidate that reproduced the failure.
 #[derive(Clone, Debug)]
 pub struct Hit {
-    /// Its place among the candidates.
+    /// The candidate's index.
     pub place: usize,
     /// The plan.
     pub plan: Plan,
-    /// The run.
+    /// The result of its run.
     pub record: RunRecord,
 }
 
-/// What was spent.
+/// The work done so far.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Spent {
-    /// Runs that counted. What other threads tried beyond the first hit does not.
+    /// The number of runs. Runs of candidates after the first hit are not counted, because their
+    /// number depends on the threads.
     pub runs: u64,
-    /// Their events.
+    /// The number of events in those runs.
     pub events: u64,
 }
 
-/// A run, what must fail in it, and what may be spent to make it small.
+/// Runs candidate plans against a goal, within a budget.
 pub struct Case<'a> {
-    /// How plans are run.
+    /// The settings for every run. Its plan is replaced by the candidate's.
     pub spec: RunSpec,
-    /// What must fail.
+    /// The failure to reproduce.
     pub goal: Goal,
-    /// How they are written.
+    /// Converts between plans and reproducer files.
     pub scribe: Scribe,
-    /// Threads.
+    /// The number of threads.
     pub jobs: usize,
-    /// Events that may be spent.
+    /// The maximum number of events in all runs.
     pub budget: u64,
-    /// Says that somebody wants an end now.
+    /// Returns `true` to stop early, as after Ctrl-C.
     pub halt: &'a (dyn Fn() -> bool + Sync),
-    /// What an expectation rests on, once the run that failed it is known.
+    /// The context to preserve if the goal is an expectation; set by [`Self::stands_on`].
     pub ground: Option<Ground>,
-    /// The run passes without the bug that is planted in it: so must all that is made of it, or it
-    /// would fail for another reason, and be no regression once the bug is mended.
+    /// Whether the original run passes without its injected bug. Every candidate must then do so
+    /// too, or the reproducer would still fail after the bug is fixed.
     pub is_by_the_bug: bool,
-    /// What was spent, without the runs that see to `is_by_the_bug`.
+    /// The work done so far, excluding the runs that verify `is_by_the_bug`.
     pub spent: Spent,
-    /// Plans that need not be tried again: they do not fail so, or were the best at some time.
+    /// The hashes of the plans that were already run, which are skipped.
     pub tried: BTreeSet<u64>,
 }
 
-/// What became of a candidate.
+/// The outcome of one candidate.
 enum Tried {
-    /// It is no plan, or one that was tried before.
-    Idle,
-    /// It was run.
+    /// The candidate is invalid or was tried before.
+    Skipped,
+    /// The candidate was run.
     Ran {
         name: u64,
         plan: Box<Plan>,
         record: Box<RunRecord>,
-        /// It fails as it must.
+        /// Whether the run reproduced the failure.
         fails: bool,
     },
 }
 
 impl Case<'_> {
-    /// Whether nothing more is to be tried.
+    /// Returns whether the budget is spent or a stop was requested.
     #[must_use]
     pub fn is_over(&self) -> bool {
         self.spent.events >= self.budget || (self.halt)()
     }
 
-    /// Whether this run fails as it must.
+    /// Returns whether a run reproduces the failure, in the same context and for the same reason.
     #[must_use]
     pub fn meets(&self, plan: &Plan, record: &RunRecord) -> bool {
         let ground = self.ground.as_ref();
         self.goal.is_met(record)
-            && ground.is_none_or(|ground| ground.bears(plan, record))
-            && !(self.is_by_the_bug && self.fails_anyway(plan))
+            && ground.is_none_or(|ground| ground.is_preserved_by(plan, record))
+            && !(self.is_by_the_bug && self.fails_without_bug(plan))
     }
 
-    /// This plan fails so: what it expects stays as it is, and so does who is to blame.
+    /// Takes the run of `plan` as the original, and sets `ground` and `is_by_the_bug` from it.
     pub fn stands_on(&mut self, plan: &Plan, record: &RunRecord) {
         self.ground = Ground::of(plan, record);
-        self.is_by_the_bug = self.spec.bug.is_some() && !self.fails_anyway(plan);
+        self.is_by_the_bug = self.spec.bug.is_some() && !self.fails_without_bug(plan);
     }
 
-    /// Whether the run fails without the bug that is planted in it.
-    fn fails_anyway(&self, plan: &Plan) -> bool {
+    fn fails_without_bug(&self, plan: &Plan) -> bool {
         let spec = RunSpec {
             bug: None,
             ..self.spec.clone()
         };
-        made(&spec, plan).verdict.is_failure()
+        run_plan(&spec, plan).verdict.is_failure()
     }
 
-    /// Whom the heal left out in this run of the plan, and what ails them; none where it is nobody, or the run
-    /// ended before.
+    /// Describes the replicas that stay faulty after the heal. Returns `None` if there are none, or
+    /// the run ended before the heal.
     #[must_use]
     pub fn left_out(&self, plan: &Plan, record: &RunRecord) -> Option<String> {
         let spec = RunSpec {
@@ -237,18 +242,19 @@ impl Case<'_> {
         left_out.filter(|_| !is_before_heal(plan, record))
     }
 
-    /// This plan need not be tried.
+    /// Marks `plan` as tried, so that it is skipped.
     pub fn knows(&mut self, plan: &Plan) {
-        self.tried.insert(name_of(plan));
+        self.tried.insert(hash_of(plan));
     }
 
-    /// Runs a plan. A panic that leaves the run is no failure of it that could be kept.
+    /// Runs a plan. A panic that escapes the run counts as a pass, because it cannot be reproduced as
+    /// a verdict.
     #[must_use]
     pub fn run(&self, plan: &Plan) -> RunRecord {
-        made(&self.spec, plan)
+        run_plan(&self.spec, plan)
     }
 
-    /// The first of these, in their order, that fails as it must.
+    /// Returns the first candidate, in list order, that reproduces the failure.
     pub fn first(&mut self, candidates: &[Candidate]) -> Option<Hit> {
         let mut before = 0;
         for chunk in candidates.chunks(CHUNK) {
@@ -266,7 +272,7 @@ impl Case<'_> {
     fn first_of(&mut self, chunk: &[Candidate], before: usize) -> Option<Hit> {
         let won = AtomicUsize::new(usize::MAX);
         let tried = self.in_parallel(chunk.len(), &|place| {
-            // What comes after a hit does not matter any more.
+            // Candidates after a hit cannot win.
             if place >= won.load(Ordering::SeqCst) {
                 return None;
             }
@@ -278,9 +284,9 @@ impl Case<'_> {
         });
         for (place, one) in tried.into_iter().enumerate() {
             match one {
-                // Somebody wanted an end.
+                // A stop was requested.
                 None => return None,
-                Some(Tried::Idle) => {}
+                Some(Tried::Skipped) => {}
                 Some(Tried::Ran {
                     name,
                     plan,
@@ -303,11 +309,12 @@ impl Case<'_> {
         None
     }
 
-    /// Does so many things on all threads. None of what is not to be done, or not any more.
+    /// Calls `task` for each index below `count`, on all threads. An index that was skipped, or not
+    /// reached before a stop, gives `None`.
     fn in_parallel<T: Send>(
         &self,
         count: usize,
-        of: &(dyn Fn(usize) -> Option<T> + Sync),
+        task: &(dyn Fn(usize) -> Option<T> + Sync),
     ) -> Vec<Option<T>> {
         let next = AtomicUsize::new(0);
         let done: Mutex<Vec<Option<T>>> = Mutex::new((0..count).map(|_| None).collect());
@@ -317,7 +324,7 @@ impl Case<'_> {
                 if place >= count || (self.halt)() {
                     return;
                 }
-                let one = of(place);
+                let one = task(place);
                 done.lock().unwrap_or_else(PoisonError::into_inner)[place] = one;
             }
         };
@@ -332,7 +339,7 @@ impl Case<'_> {
         done.into_inner().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs all of these plans. None of those for which there was no budget any more.
+    /// Runs all `plans`. A plan gives `None` if the budget ran out before it.
     pub fn all(&mut self, plans: &[Plan]) -> Vec<Option<RunRecord>> {
         let mut records = Vec::new();
         for chunk in plans.chunks(CHUNK) {
@@ -352,11 +359,11 @@ impl Case<'_> {
 
     fn attempt(&self, candidate: &Candidate) -> Tried {
         let Some(plan) = self.plan_of(candidate) else {
-            return Tried::Idle;
+            return Tried::Skipped;
         };
-        let name = name_of(&plan);
+        let name = hash_of(&plan);
         if self.tried.contains(&name) {
-            return Tried::Idle;
+            return Tried::Skipped;
         }
         let record = Box::new(self.run(&plan));
         Tried::Ran {
@@ -367,7 +374,7 @@ impl Case<'_> {
         }
     }
 
-    /// Tries this candidate, whether it was tried before or not; none when it cannot be read.
+    /// Runs a candidate even if it was tried before. Returns `None` if it is invalid.
     pub fn anew(&mut self, candidate: &Candidate) -> Option<(Plan, RunRecord)> {
         let plan = self.plan_of(candidate)?;
         let record = self.run(&plan);
@@ -384,8 +391,8 @@ impl Case<'_> {
     }
 }
 
-/// The run of this plan; one that passes where a panic left it.
-fn made(spec: &RunSpec, plan: &Plan) -> RunRecord {
+/// Runs `plan`. A panic that escapes the run gives a passing record.
+fn run_plan(spec: &RunSpec, plan: &Plan) -> RunRecord {
     let spec = RunSpec {
         plan: plan.clone(),
         ..spec.clone()
@@ -394,6 +401,6 @@ fn made(spec: &RunSpec, plan: &Plan) -> RunRecord {
     caught(|| run(&spec).record).unwrap_or_else(|_| blank())
 }
 
-fn name_of(plan: &Plan) -> u64 {
+fn hash_of(plan: &Plan) -> u64 {
     xxh3_64(format!("{plan:?}").as_bytes())
 }

@@ -1,9 +1,12 @@
-//! Single decisions instead of weather: what the weather did in the run that fails is told decision by
-//! decision, in a quiet network and on quiet disks, and those that do not matter go again.
+//! Replaces background network and disk randomness by explicit overrides.
 //!
-//! It is a gain only where few are left. Weather hangs on the number of messages that were sent before,
-//! and a decision on what a person would name: it means the same after a change of the engine. Under
-//! `priorities` how late a timer is counts as no decision: a run that hangs on it keeps its weather.
+//! Every random decision of the failing run becomes an override in a plan with the default network
+//! and disks, and the overrides that do not matter are then removed. The result is kept only if few
+//! remain. A random decision depends on how many messages were sent before it, whereas an override
+//! names its message, so it keeps its meaning when the engine changes.
+//!
+//! Under the `priorities` strategy, timer delays are not recorded as decisions, so a run that
+//! depends on them keeps its background faults.
 
 use synod_core::run::decisions;
 use synod_scenario::choices::overrides::{Operation, Override, Passage};
@@ -12,15 +15,15 @@ use synod_scenario::plan::{Distribution, Plan};
 use crate::shrink::edits;
 use crate::shrink::search::Search;
 
-/// More decisions than this are not told one by one.
-const MOST: usize = 1_200;
-/// The part of the budget that is spent on it.
-const PART: u64 = 12;
-/// More lines of faults and decisions than this say less than a line of weather.
+/// The pass is skipped for a run that needs more overrides than this.
+const OVERRIDES_MAX: usize = 1_200;
+/// The pass may use the budget divided by this number.
+const BUDGET_DIVISOR: u64 = 12;
+/// The result is discarded if it has more lines of faults and overrides than this.
 const LINES_MAX: usize = 24;
 
 impl Search<'_> {
-    /// Swaps the weather of network and disks for single decisions, if few of them are enough.
+    /// Replaces the network and disk settings by overrides, if a few of them suffice.
     pub(super) fn decisions(&mut self) {
         let quiet = self
             .case
@@ -38,12 +41,12 @@ impl Search<'_> {
         let mut spec = self.case.spec.clone();
         spec.plan = self.best.clone();
         let overrides = deviations(decisions(&spec), &quiet);
-        if overrides.len() > MOST {
+        if overrides.len() > OVERRIDES_MAX {
             return;
         }
         let before = (self.best.clone(), self.record.clone());
         let budget = self.case.budget;
-        self.case.budget = budget.min(self.case.spent.events + budget / PART);
+        self.case.budget = budget.min(self.case.spent.events + budget / BUDGET_DIVISOR);
         self.silent = true;
         if self.take(&[Plan { overrides, ..quiet }.into()]).is_some() {
             let mut pieces = usize::MAX;
@@ -60,7 +63,7 @@ impl Search<'_> {
     }
 }
 
-/// What deviates from a quiet plan.
+/// Keeps the parts of the overrides that differ from what the plan `quiet` would do anyway.
 pub(super) fn deviations(all: Vec<Override>, quiet: &Plan) -> Vec<Override> {
     let is_usual = |span, of| Distribution::Constant(span) == of;
     let deviates = |one: Override| match one {

@@ -1,23 +1,22 @@
-//! Other dice: where a run needs more faults than are read at a glance, fewer may do under another
-//! seed.
+//! Tries plans with fewer faults under other seeds.
 //!
-//! What hangs on chance, such as an answer that is just late enough, takes all the faults that made it
-//! so under the seed that was given. It comes about with less under one seed of many.
+//! A failure that depends on chance, such as a reply that is just late enough, needs every fault
+//! that shaped the timing under its own seed. Under another seed it may need fewer.
 
 use synod_scenario::plan::Plan;
 
 use crate::shrink::edits;
 use crate::shrink::search::Search;
 
-/// So many lines of faults and decisions are read at a glance.
-const GLANCE: usize = 12;
-/// So many other seeds are tried.
+/// Other seeds are tried only while the file has more lines of faults and overrides than this.
+const SHORT_ENOUGH_LINES: usize = 12;
+/// The number of other seeds to try.
 const SEEDS: u64 = 32;
 
 impl Search<'_> {
-    /// Takes pieces out for which another seed makes up, while there are many.
-    pub(super) fn other_dice(&mut self) {
-        while self.case.scribe.brief(&self.best).decisions() > GLANCE {
+    /// Removes entries and changes the seed, until the file is short or no candidate fails.
+    pub(super) fn try_other_seeds(&mut self) {
+        while self.case.scribe.brief(&self.best).decisions() > SHORT_ENOUGH_LINES {
             let candidates: Vec<_> = under_other_seeds(&self.best)
                 .into_iter()
                 .map(Into::into)
@@ -29,8 +28,8 @@ impl Search<'_> {
     }
 }
 
-/// The plan without a half of its pieces, then without one, each in turn and seed after seed. Numbers
-/// of faults that are written only because chance hangs on them are free to go, too.
+/// Returns candidates under each other seed: first without half of the entries, then without one.
+/// Explicit fault numbers only key random decisions, so they are dropped too.
 fn under_other_seeds(plan: &Plan) -> Vec<Plan> {
     let pieces = edits::pieces(plan);
     let without = |size: usize| -> Vec<Plan> {
@@ -64,17 +63,17 @@ mod tests {
     use synod_scenario::plan::samples;
 
     #[test]
-    fn under_each_seed_halves_go_then_single_pieces_and_then_numbers_alone() {
+    fn candidates_drop_halves_then_single_entries_then_fault_numbers() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
         let mut plan = samples::with(&[pause(100), pause(200), pause(300)]);
         plan.nemesis[2].number = FaultNumber(7);
-        let told = |other: &Plan| {
+        let summary = |other: &Plan| {
             let faults = other.nemesis.iter();
             let faults = faults.map(|timed| (timed.number.0, timed.at.0 / 1_000_000));
             (other.seed - plan.seed, faults.collect::<Vec<_>>())
         };
-        let all: Vec<_> = under_other_seeds(&plan).iter().map(told).collect();
-        let seeds = usize::try_from(SEEDS).expect("they are few");
+        let all: Vec<_> = under_other_seeds(&plan).iter().map(summary).collect();
+        let seeds = usize::try_from(SEEDS).expect("the count is small");
         let (halves, singles) = all.split_at(2 * seeds);
         assert_eq!(halves[0], (1, vec![(1, 300)]));
         assert_eq!(halves[1], (1, vec![(1, 100), (2, 200)]));
@@ -82,7 +81,7 @@ mod tests {
         assert_eq!(singles[0], (1, vec![(1, 200), (2, 300)]));
         assert_eq!(singles[3], (1, vec![(1, 100), (2, 200), (3, 300)]));
         assert_eq!(singles.len(), 4 * seeds);
-        // Where all are numbered by their places, there is nothing to gain without one less.
+        // With default fault numbers, every candidate must drop an entry.
         let others = under_other_seeds(&edits::numbered_by_place(&plan));
         assert_eq!(others.len(), 5 * seeds);
     }

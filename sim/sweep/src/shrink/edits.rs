@@ -1,7 +1,7 @@
-//! Smaller plans out of one: without some of its pieces, clients, operations or replicas, or in less
-//! time. Whatever stays is decided as it was, so each is worth a try.
+//! Derives smaller plans: with fewer entries, clients, operations or replicas, or in less time.
 //!
-//! A plan that comes out of here need not be one that can be read; whoever tries it finds out.
+//! Random decisions are keyed by what they decide, so the remaining parts of a plan behave as
+//! before. A derived plan may be invalid, which the caller detects when it tries the plan.
 
 use std::ops::Range;
 
@@ -14,7 +14,8 @@ use synod_scenario::plan::{Distribution, Expectation, Plan, Step, Timed, Verb, W
 
 use crate::shrink::faults::{fault_mut, whose};
 
-/// The pieces of a plan that can be taken out one by one: faults, steps, single decisions.
+/// Returns the number of entries that can be removed individually: faults, steps, overrides,
+/// branches and crash points.
 #[must_use]
 pub fn pieces(plan: &Plan) -> usize {
     plan.nemesis.len()
@@ -24,7 +25,7 @@ pub fn pieces(plan: &Plan) -> usize {
         + plan.strikes.len()
 }
 
-/// The plan without these pieces.
+/// Returns `plan` without the entries in `gone`, indexed in the order of [`pieces`].
 #[must_use]
 pub fn without(plan: &Plan, gone: &Range<usize>) -> Plan {
     let mut left = plan.clone();
@@ -41,7 +42,7 @@ pub fn without(plan: &Plan, gone: &Range<usize>) -> Plan {
     left
 }
 
-/// Plans whose scripts end sooner, the shortest first.
+/// Returns a plan for each proper prefix of the script, the shortest first.
 #[must_use]
 pub fn shorter_scripts(plan: &Plan) -> Vec<Plan> {
     let shorter = |length| {
@@ -52,8 +53,8 @@ pub fn shorter_scripts(plan: &Plan) -> Vec<Plan> {
     (0..plan.script.len()).map(shorter).collect()
 }
 
-/// The plan with scripted faults among those that wait for no step, where they have a time and a
-/// length: so each can come sooner, go, or be one with another.
+/// Moves each scripted fault that has a fixed time and duration to the nemesis, where it can be
+/// moved, removed or merged independently of the script.
 #[must_use]
 pub fn apart(plan: &Plan) -> Plan {
     let mut left = plan.clone();
@@ -81,8 +82,9 @@ pub fn apart(plan: &Plan) -> Plan {
     left
 }
 
-/// Plans in which one more fault has no length: it lasts until the heal, or is over at once. That is a
-/// line less, and not for a script of other steps, which might have to wait.
+/// Returns plans in which one more fault has no `hold`, which saves a line. Such a fault lasts
+/// until the heal or is instantaneous. Returns none if the script has other kinds of step, which
+/// the new step could delay.
 #[must_use]
 pub fn lasting(plan: &Plan) -> Vec<Plan> {
     let begins = |step: &Step| match (&step.when, &step.verb) {
@@ -112,7 +114,7 @@ pub fn lasting(plan: &Plan) -> Vec<Plan> {
     (0..plan.nemesis.len()).map(with).collect()
 }
 
-/// The plan with its choices made at random.
+/// Returns `plan` with the default strategy, which makes random decisions.
 #[must_use]
 pub fn by_the_seed(plan: &Plan) -> Plan {
     Plan {
@@ -121,8 +123,8 @@ pub fn by_the_seed(plan: &Plan) -> Plan {
     }
 }
 
-/// The plan healed this early, and over as long after that. Faults of the nemesis that would come
-/// later are gone.
+/// Returns `plan` with its heal at `at` and the same time after the heal. Nemesis faults are cut
+/// off at `at`.
 #[must_use]
 pub fn healed_at(plan: &Plan, at: Instant) -> Plan {
     let mut left = plan.clone();
@@ -135,10 +137,11 @@ pub fn healed_at(plan: &Plan, at: Instant) -> Plan {
     left
 }
 
-/// Time is not worth the trying when it is less than this.
-const WORTH_A_TRY: Span = Span::from_millis(100);
+/// The smallest saving of time that is worth a run.
+const MIN_TIME_SAVED: Span = Span::from_millis(100);
 
-/// Plans in which less time passes before a fault: it and all that is planned for later come earlier.
+/// Returns plans in which the gap before one fault, or before the heal, is shorter. Everything
+/// after the gap moves earlier.
 #[must_use]
 pub fn sooner(plan: &Plan) -> Vec<Plan> {
     let mut all = Vec::new();
@@ -151,7 +154,7 @@ pub fn sooner(plan: &Plan) -> Vec<Plan> {
     for from in times {
         let gap = from - before;
         let gains = [gap.0 / 8 * 7, gap.0 / 2, gap.0 / 4];
-        for by in gains.into_iter().filter(|by| *by >= WORTH_A_TRY.0) {
+        for by in gains.into_iter().filter(|by| *by >= MIN_TIME_SAVED.0) {
             let moved = |at: Instant| if at < from { at } else { Instant(at.0 - by) };
             let mut left = plan.clone();
             for timed in &mut left.nemesis {
@@ -165,7 +168,7 @@ pub fn sooner(plan: &Plan) -> Vec<Plan> {
     all
 }
 
-/// Plans in which fewer clients ask: without one more each.
+/// Returns plans in which idle clients are removed, or one more client is idle.
 #[must_use]
 pub fn fewer_clients(plan: &Plan) -> Vec<Plan> {
     let workload = &plan.workload;
@@ -180,7 +183,7 @@ pub fn fewer_clients(plan: &Plan) -> Vec<Plan> {
             left
         })
         .collect();
-    // Of idle clients the last ones need not be there at all, or none when the others are others.
+    // Removing trailing idle clients changes nothing. Removing the others renumbers clients.
     let mut left = plan.clone();
     while let Some(last) = left
         .workload
@@ -196,14 +199,16 @@ pub fn fewer_clients(plan: &Plan) -> Vec<Plan> {
     fewer
 }
 
-/// The plan without its idle clients. Those that are not move up in number, and ask other things.
+/// Removes the idle clients. The others are renumbered, which changes their operations.
 fn without_idle(plan: &Plan) -> Plan {
     let idle = &plan.workload.idle;
     let moved = |client: &Client| {
         let before = idle.iter().filter(|other| *other < client).count();
-        Client(client.0 - u16::try_from(before).expect("fewer than the clients"))
+        Client(
+            client.0 - u16::try_from(before).expect("the count is at most the number of clients"),
+        )
     };
-    let some = |clients: &mut Vec<Client>| {
+    let renumber = |clients: &mut Vec<Client>| {
         clients.retain(|client| !idle.contains(client));
         for client in clients {
             *client = moved(client);
@@ -211,20 +216,23 @@ fn without_idle(plan: &Plan) -> Plan {
     };
     let mut left = plan.clone();
     left.workload.idle.clear();
-    left.workload.clients -= u16::try_from(idle.len()).expect("fewer than the clients");
+    left.workload.clients -=
+        u16::try_from(idle.len()).expect("the count is at most the number of clients");
     for place in 0..plan.faults().count() {
         match fault_mut(&mut left, place).map(Fault::itself_mut) {
             Some(Fault::Partition(Partition::Groups(sides))) => {
-                sides.iter_mut().for_each(|side| some(&mut side.clients));
+                sides
+                    .iter_mut()
+                    .for_each(|side| renumber(&mut side.clients));
             }
-            Some(Fault::Partition(Partition::Cut { clients, .. })) => some(clients),
+            Some(Fault::Partition(Partition::Cut { clients, .. })) => renumber(clients),
             _ => {}
         }
     }
     left
 }
 
-/// Plans with fewer operations, the fewest first.
+/// Returns plans with fewer operations, the fewest first.
 #[must_use]
 pub fn fewer_operations(plan: &Plan) -> Vec<Plan> {
     let all = plan.workload.operations;
@@ -252,10 +260,10 @@ pub fn fewer_operations(plan: &Plan) -> Vec<Plan> {
         .collect()
 }
 
-/// A change of a setting.
+/// The section and key of a setting, and a function that simplifies its value.
 type Change = (&'static str, &'static str, fn(&mut Plan));
 
-/// Simpler values of settings that are not as usual.
+/// Simpler values to try for settings that differ from their defaults.
 const CHANGES: [Change; 15] = [
     ("workload", "pipeline", |plan| plan.workload.pipeline = 1),
     ("workload", "keys", |plan| plan.workload.keys = 1),
@@ -268,25 +276,30 @@ const CHANGES: [Change; 15] = [
     ("workload", "mix", |plan| plan.workload.mix.put = 0),
     ("workload", "mix", |plan| plan.workload.mix.get = 0),
     ("workload", "think", |plan| {
-        steady(&mut plan.workload.think, Some(10))
+        make_constant(&mut plan.workload.think, Some(10))
     }),
     ("workload", "think", |plan| {
-        steady(&mut plan.workload.think, Some(100))
+        make_constant(&mut plan.workload.think, Some(100))
     }),
     ("workload", "think", |plan| {
-        steady(&mut plan.workload.think, Some(1000))
+        make_constant(&mut plan.workload.think, Some(1000))
     }),
     ("workload", "think", |plan| {
-        steady(&mut plan.workload.think, None)
+        make_constant(&mut plan.workload.think, None)
     }),
-    ("disk", "access", |plan| steady(&mut plan.disk.access, None)),
-    ("disk", "sync", |plan| steady(&mut plan.disk.sync, None)),
+    ("disk", "access", |plan| {
+        make_constant(&mut plan.disk.access, None)
+    }),
+    ("disk", "sync", |plan| {
+        make_constant(&mut plan.disk.sync, None)
+    }),
     ("network", "latency", |plan| {
-        steady(&mut plan.network.latency, None)
+        make_constant(&mut plan.network.latency, None)
     }),
 ];
 
-/// Plans with a simpler value of a setting that has to be written, in the words of `is_written`.
+/// Returns plans with a simpler value for one setting. `is_written` returns whether the file
+/// contains a given section and key; other settings are left alone.
 #[must_use]
 pub fn simpler_settings(plan: &Plan, is_written: impl Fn(&str, &str) -> bool) -> Vec<Plan> {
     let written = CHANGES
@@ -302,8 +315,8 @@ pub fn simpler_settings(plan: &Plan, is_written: impl Fn(&str, &str) -> bool) ->
         .collect()
 }
 
-/// Always the same: so many milliseconds, or about as long as before.
-const fn steady(of: &mut Distribution, ms: Option<u64>) {
+/// Makes a distribution constant: `ms` milliseconds, or else its mean.
+const fn make_constant(of: &mut Distribution, ms: Option<u64>) {
     let middle = match *of {
         Distribution::Constant(_) => return,
         Distribution::Exponential { mean, .. } => mean,
@@ -315,7 +328,7 @@ const fn steady(of: &mut Distribution, ms: Option<u64>) {
     });
 }
 
-/// Plans with fewer replicas: without two, or without one, the last ones first.
+/// Returns plans without two replicas and then without one, the highest-numbered first.
 #[must_use]
 pub fn fewer_replicas(plan: &Plan) -> Vec<Plan> {
     let all = plan.cluster.replicas;
@@ -333,14 +346,14 @@ pub fn fewer_replicas(plan: &Plan) -> Vec<Plan> {
         .collect()
 }
 
-/// The plan without these replicas. Those that stay move up in number.
+/// Returns `plan` without the replicas in `gone`. The others are renumbered.
 fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     let stays = |node: &Node| !gone.contains(node);
     let place = |node: &Node| {
         let before = gone.iter().filter(|other| *other < node).count();
-        Node(node.0 - u8::try_from(before).expect("fewer than the replicas"))
+        Node(node.0 - u8::try_from(before).expect("the count is below the number of replicas"))
     };
-    let some = |nodes: &[Node]| {
+    let renumber = |nodes: &[Node]| {
         nodes
             .iter()
             .filter(|node| stays(node))
@@ -348,7 +361,8 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
             .collect::<Vec<_>>()
     };
     let mut left = plan.clone();
-    left.cluster.replicas -= u8::try_from(gone.len()).expect("fewer than the replicas");
+    left.cluster.replicas -=
+        u8::try_from(gone.len()).expect("the count is below the number of replicas");
     left.clocks = (0..)
         .map(Node)
         .zip(&plan.clocks)
@@ -356,7 +370,7 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
         .map(|(_, clock)| *clock)
         .collect();
     let quorum = usize::from(left.cluster.replicas / 2 + 1);
-    left.heal.core = some(&plan.heal.core);
+    left.heal.core = renumber(&plan.heal.core);
     for node in (0..left.cluster.replicas).map(Node) {
         if left.heal.core.len() < quorum && !left.heal.core.contains(&node) {
             left.heal.core.push(node);
@@ -364,10 +378,10 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     }
     left.heal.core.sort_unstable();
     left.nemesis
-        .retain_mut(|timed| among(&mut timed.fault, &some));
+        .retain_mut(|timed| restrict_fault(&mut timed.fault, &renumber));
     left.script.retain_mut(|step| match &mut step.verb {
-        Verb::Inject { fault, .. } => among(fault, &some),
-        Verb::Restart(who) | Verb::Resume(who) => of_them(who, &some),
+        Verb::Inject { fault, .. } => restrict_fault(fault, &renumber),
+        Verb::Restart(who) | Verb::Resume(who) => restrict_selector(who, &renumber),
         Verb::Expect {
             what: Expectation::Lag { node, .. },
             ..
@@ -410,41 +424,47 @@ fn without_replicas(plan: &Plan, gone: &[Node]) -> Plan {
     left
 }
 
-type Some<'a> = dyn Fn(&[Node]) -> Vec<Node> + 'a;
+/// Maps a list of replicas to the new numbers of those that remain.
+type Renumber<'a> = dyn Fn(&[Node]) -> Vec<Node> + 'a;
 
-/// Leaves those of a selection that stay; false when nobody is left.
-fn of_them(who: &mut Who, some: &Some<'_>) -> bool {
+/// Restricts a selector to the remaining replicas. Returns `false` if it selects none of them.
+fn restrict_selector(who: &mut Who, renumber: &Renumber<'_>) -> bool {
     match who {
         Who::All | Who::Leader | Who::Others | Who::Follower | Who::LastHolder => true,
         Who::Nodes(nodes) | Who::Acknowledgers(nodes) | Who::Laggards(nodes) => {
-            *nodes = some(nodes);
+            *nodes = renumber(nodes);
             !nodes.is_empty()
         }
     }
 }
 
-/// Leaves of a fault what is about those that stay; false when nothing is left.
-fn among(fault: &mut Fault, some: &Some<'_>) -> bool {
+/// Restricts a fault to the remaining replicas. Returns `false` if it no longer has an effect.
+fn restrict_fault(fault: &mut Fault, renumber: &Renumber<'_>) -> bool {
     match fault {
         Fault::Partition(Partition::Groups(sides)) => {
             for side in sides.iter_mut() {
-                side.replicas.retain_mut(|who| of_them(who, some));
+                side.replicas
+                    .retain_mut(|who| restrict_selector(who, renumber));
             }
             sides.retain(|side| !side.replicas.is_empty() || !side.clients.is_empty());
             sides.len() > 1
         }
         Fault::Partition(Partition::Cut { cut, order, .. }) => {
-            *order = some(order);
+            *order = renumber(order);
             order.len() >= usize::from(cut.least())
         }
-        Fault::Links { from, to, .. } => of_them(from, some) && of_them(to, some),
-        Fault::Messages { aim, .. } => of_them(&mut aim.from, some) && of_them(&mut aim.to, some),
-        Fault::Before(_, fault) => among(fault, some),
-        other => whose(other).is_none_or(|who| of_them(who, some)),
+        Fault::Links { from, to, .. } => {
+            restrict_selector(from, renumber) && restrict_selector(to, renumber)
+        }
+        Fault::Messages { aim, .. } => {
+            restrict_selector(&mut aim.from, renumber) && restrict_selector(&mut aim.to, renumber)
+        }
+        Fault::Before(_, fault) => restrict_fault(fault, renumber),
+        other => whose(other).is_none_or(|who| restrict_selector(who, renumber)),
     }
 }
 
-/// The plan with its faults numbered by their places in the file, which then need not be written.
+/// Numbers the faults by their position in the file, so that the file can omit their numbers.
 #[must_use]
 pub fn numbered_by_place(plan: &Plan) -> Plan {
     let mut left = plan.clone();
@@ -475,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn a_heal_takes_what_comes_later_with_it() {
+    fn earlier_heal_cuts_off_later_faults() {
         let pause = |at, hold| (at, hold, Fault::Pause(Who::All));
         let plan = samples::with(&[pause(100, 500), pause(300, 10), pause(400, 10)]);
         let early = healed_at(&plan, Instant(400_000_000));
@@ -490,7 +510,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_wait_for_no_step_and_then_need_no_end() {
+    fn faults_move_between_the_script_and_the_nemesis() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
         let plan = samples::with(&[pause(200), pause(100), pause(300)]);
         let count = |plan: &Plan| (plan.script.len(), plan.nemesis.len());
@@ -498,7 +518,7 @@ mod tests {
             panic!("there are three faults");
         };
         assert_eq!((count(first), count(second)), ((1, 2), (1, 2)));
-        // They stay in the order of their times, which a script keeps to.
+        // A script runs in order, so its steps must be sorted by time.
         let times: Vec<_> = lasting(first)[0]
             .script
             .iter()
@@ -507,7 +527,11 @@ mod tests {
             .collect();
         let ms = |at: u64| When::At(Instant(at * 1_000_000));
         assert_eq!(times, [ms(100), ms(200)]);
-        assert_eq!(count(&apart(first)), (1, 2), "one without a length stays");
+        assert_eq!(
+            count(&apart(first)),
+            (1, 2),
+            "a fault without `hold` stays in the script"
+        );
 
         let mut scripted = first.clone();
         scripted.script[0].verb = Verb::Inject {
@@ -518,11 +542,14 @@ mod tests {
         let apart = apart(&scripted);
         assert_eq!(count(&apart), (0, 3));
         assert!(apart.nemesis.is_sorted_by_key(|timed| timed.at));
-        assert!(lasting(&scripted).is_empty(), "a step may have to wait");
+        assert!(
+            lasting(&scripted).is_empty(),
+            "the existing step could be delayed"
+        );
     }
 
     #[test]
-    fn those_that_stay_move_up() {
+    fn remaining_replicas_are_renumbered() {
         let cut = |sides: [&[u8]; 2]| {
             let side = |numbers: &[u8]| Side {
                 replicas: vec![Who::Nodes(nodes(numbers))],
@@ -547,7 +574,7 @@ mod tests {
         plan.nemesis = faults.into_iter().map(timed).collect();
         let left = without_replicas(&plan, &nodes(&[1, 3]));
         assert_eq!((left.cluster.replicas, left.clocks.len()), (3, 3));
-        assert_eq!(left.heal.core, nodes(&[1, 2]), "r3 and r5 were in it");
+        assert_eq!(left.heal.core, nodes(&[1, 2]), "these were r3 and r5");
         let faults: Vec<_> = left.faults().cloned().collect();
         assert_eq!(
             faults,
@@ -556,7 +583,7 @@ mod tests {
     }
 
     #[test]
-    fn clients_that_are_idle_go_and_the_others_move_up() {
+    fn idle_clients_are_removed_first() {
         let mut plan = samples::plan(3);
         plan.workload.clients = 4;
         plan.workload.idle = vec![Client(0), Client(3)];
@@ -569,7 +596,7 @@ mod tests {
     }
 
     #[test]
-    fn time_before_a_fault_is_cut_for_all_that_follows() {
+    fn shorter_gap_moves_all_later_faults() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
         let plan = samples::with(&[pause(1000), pause(1100)]);
         let first = sooner(&plan).remove(0);
@@ -583,7 +610,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_go_by_their_places() {
+    fn entries_are_removed_by_index() {
         let pause = |at| (at, 50, Fault::Pause(Who::All));
         let plan = samples::with(&[pause(100), pause(200), pause(300)]);
         assert_eq!(pieces(&plan), 3);

@@ -1,12 +1,12 @@
-//! Less in a fault: fewer replicas or clients that it strikes, and less that is left to chance. Faults
-//! themselves come and go in `edits`.
+//! Simplifies single faults: fewer target replicas or clients, and less randomness. `edits` removes
+//! whole faults.
 
 use synod_scenario::fault::{
     Aim, Boundary, Fault, Keep, LinkFault, MessageFault, Partition, Side, Who,
 };
 use synod_scenario::plan::{Plan, Verb};
 
-/// Whose process, disk or clock a fault is about, for a change of it.
+/// Returns the selector of a process, disk or clock fault.
 #[must_use]
 pub const fn whose(fault: &mut Fault) -> Option<&mut Who> {
     match fault {
@@ -36,7 +36,7 @@ pub const fn whose(fault: &mut Fault) -> Option<&mut Who> {
     }
 }
 
-/// The faults of a plan, the nemesis' first, for a change of one.
+/// Returns the fault at index `place`, counting the nemesis faults before the scripted ones.
 #[must_use]
 pub fn fault_mut(plan: &mut Plan, place: usize) -> Option<&mut Fault> {
     let scripted = plan
@@ -53,14 +53,14 @@ pub fn fault_mut(plan: &mut Plan, place: usize) -> Option<&mut Fault> {
         .nth(place)
 }
 
-/// Plans in which a fault is less than it was, or leaves less to chance.
+/// Returns plans in which one fault has fewer targets or less randomness.
 #[must_use]
 pub fn simpler_faults(plan: &Plan) -> Vec<Plan> {
     let mut all = Vec::new();
     for (place, fault) in plan.faults().enumerate() {
         for simpler in simpler(fault) {
             let mut left = plan.clone();
-            *fault_mut(&mut left, place).expect("it is there") = simpler;
+            *fault_mut(&mut left, place).expect("the index is that of a fault") = simpler;
             all.push(left);
         }
     }
@@ -129,12 +129,12 @@ fn simpler(fault: &Fault) -> Vec<Fault> {
             }
         }
     }
-    all.extend(surer(fault));
+    all.extend(less_random(fault));
     all
 }
 
-/// The same with less left to chance.
-fn surer(fault: &Fault) -> Vec<Fault> {
+/// Returns variants of `fault` with less randomness.
+fn less_random(fault: &Fault) -> Vec<Fault> {
     match fault {
         Fault::PowerLoss {
             who,
@@ -204,7 +204,7 @@ fn surer(fault: &Fault) -> Vec<Fault> {
     }
 }
 
-/// Each list that lacks one of these.
+/// Returns every copy of `list` that lacks one element.
 fn fewer<T: Clone>(list: &[T]) -> Vec<Vec<T>> {
     (0..list.len())
         .map(|gone| {
@@ -222,7 +222,7 @@ fn fewer_of(who: &Who) -> Vec<Who> {
     }
 }
 
-/// Sides without one of their clients, or one of their replicas.
+/// Returns every copy of a partition's sides that lacks one client or one replica.
 fn smaller_sides(sides: &[Side]) -> Vec<Vec<Side>> {
     let mut all = Vec::new();
     for (place, side) in sides.iter().enumerate() {

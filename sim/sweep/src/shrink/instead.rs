@@ -1,9 +1,9 @@
-//! One fault instead of many: where the run needs so many that taking them out one by one leaves a
-//! list that nobody reads, one of them that lasts, or the loss of one kind of messages, may do as much.
+//! Replaces several faults by one.
 //!
-//! What fails slowly, a little more with every election, is the usual case: each fault is needed then,
-//! and none of them matters. Where two of a kind matter, one that strikes whoever and whenever either
-//! did may do as well.
+//! Some failures build up slowly, for example with every election. Each of many faults is then
+//! needed, although none is significant, and one long fault or the loss of one message kind may
+//! have the same effect. Likewise, two faults of the same kind can often be merged into one that
+//! covers the targets and the period of both.
 
 use std::collections::BTreeSet;
 
@@ -14,32 +14,32 @@ use synod_scenario::plan::{Plan, Timed, Verb};
 
 use crate::shrink::search::Search;
 
-/// A list of so many faults can be read.
-const FEW: usize = 5;
+/// A plan with at most this many faults is short enough.
+const SHORT_ENOUGH_FAULTS: usize = 5;
 
 impl Search<'_> {
-    /// Tries one fault for as long as there are any, if they are many.
-    pub(super) fn one_for_all(&mut self) {
-        if self.best.faults().count() <= FEW {
+    /// If the plan has many faults, tries to replace them all by one that lasts until the heal.
+    pub(super) fn replace_all_faults(&mut self) {
+        if self.best.faults().count() <= SHORT_ENOUGH_FAULTS {
             return;
         }
         let kinds = self.case.scribe.message_kinds();
-        let candidates: Vec<_> = one_for_all(&self.best, &kinds)
+        let candidates: Vec<_> = replace_all_faults(&self.best, &kinds)
             .into_iter()
             .map(Into::into)
             .collect();
         self.take(&candidates);
     }
 
-    /// Tries one fault for two of a kind.
-    pub(super) fn two_in_one(&mut self) {
-        self.descend(|plan, _| two_in_one(plan));
+    /// Tries to merge pairs of faults of the same kind.
+    pub(super) fn merge_faults(&mut self) {
+        self.descend(|plan, _| merge_faults(plan));
     }
 }
 
-/// Plans with one fault instead of all: those that there are, each kind once, then the loss of all
-/// messages of a kind.
-fn one_for_all(plan: &Plan, kinds: &[&str]) -> Vec<Plan> {
+/// Returns plans with a single fault: one of each kind in `plan`, and then the loss of all
+/// messages of each of `kinds`.
+fn replace_all_faults(plan: &Plan, kinds: &[&str]) -> Vec<Plan> {
     let mut present: Vec<&Fault> = Vec::new();
     for fault in plan.faults() {
         if !present.iter().any(|other| other.kind() == fault.kind()) {
@@ -77,22 +77,22 @@ fn one_for_all(plan: &Plan, kinds: &[&str]) -> Vec<Plan> {
         .collect()
 }
 
-/// Plans in which two faults of a kind are one.
-fn two_in_one(plan: &Plan) -> Vec<Plan> {
+/// Returns plans in which two faults of the same kind are merged.
+fn merge_faults(plan: &Plan) -> Vec<Plan> {
     let count = plan.nemesis.len();
     let pairs = (0..count).flat_map(|one| (one + 1..count).map(move |other| (one, other)));
     pairs
         .filter_map(|(one, other)| {
             let mut left = plan.clone();
             let other = left.nemesis.remove(other);
-            left.nemesis[one] = both(&left.nemesis[one], &other)?;
+            left.nemesis[one] = merged(&left.nemesis[one], &other)?;
             Some(left)
         })
         .collect()
 }
 
-/// One fault from when the first of these begins until the last is over, if they are of a kind.
-fn both(one: &Timed, other: &Timed) -> Option<Timed> {
+/// Merges two faults into one that spans both. Returns `None` if they are incompatible.
+fn merged(one: &Timed, other: &Timed) -> Option<Timed> {
     let fault = match (&one.fault, &other.fault) {
         (same, fault) if same == fault => fault.clone(),
         (
@@ -103,9 +103,9 @@ fn both(one: &Timed, other: &Timed) -> Option<Timed> {
             },
         ) if fault == same => Fault::Messages {
             aim: Aim {
-                from: either(&aim.from, &also.from),
-                to: either(&aim.to, &also.to),
-                kinds: kinds(&aim.kinds, &also.kinds),
+                from: union_of_targets(&aim.from, &also.from),
+                to: union_of_targets(&aim.to, &also.to),
+                kinds: union_of_kinds(&aim.kinds, &also.kinds),
                 nth: None,
             },
             fault: fault.clone(),
@@ -122,7 +122,7 @@ fn both(one: &Timed, other: &Timed) -> Option<Timed> {
     })
 }
 
-fn either(one: &Who, other: &Who) -> Who {
+fn union_of_targets(one: &Who, other: &Who) -> Who {
     match (one, other) {
         (one, other) if one == other => one.clone(),
         (Who::Nodes(some), Who::Nodes(more)) => {
@@ -133,8 +133,8 @@ fn either(one: &Who, other: &Who) -> Who {
     }
 }
 
-/// None means any.
-fn kinds(some: &[String], more: &[String]) -> Vec<String> {
+/// Returns the union of two lists of message kinds. An empty list means every kind.
+fn union_of_kinds(some: &[String], more: &[String]) -> Vec<String> {
     if some.is_empty() || more.is_empty() {
         return Vec::new();
     }
@@ -156,7 +156,7 @@ mod tests {
     use synod_scenario::plan::samples;
 
     #[test]
-    fn two_of_a_kind_become_one_that_does_what_either_did() {
+    fn merged_fault_covers_both_originals() {
         let lose = |from: &[u8], kind: &str| Fault::Messages {
             aim: Aim {
                 from: Who::Nodes(from.iter().copied().map(Node).collect()),
@@ -174,7 +174,7 @@ mod tests {
             (300, 50, pause.clone()),
         ]);
         let ms = |timed: &Timed| (timed.at.0 / 1_000_000, timed.hold.0 / 1_000_000);
-        let plans = two_in_one(&plan);
+        let plans = merge_faults(&plan);
         assert_eq!(plans.len(), 2);
         assert_eq!(
             (ms(&plans[0].nemesis[0]), &plans[0].nemesis[0].fault),
@@ -190,14 +190,14 @@ mod tests {
         assert_eq!(aim.kinds, ["accept", "promise"]);
     }
 
-    /// Patience grows with each election here, for ever: it takes a hundred cut-off leaders, or a lost
-    /// kind of messages.
+    /// The bug lengthens the election timeout after every election. It takes either about a hundred
+    /// partitions or the loss of one message kind to expose it.
     #[test]
-    fn one_loss_does_what_a_hundred_cuts_did() {
+    fn one_message_loss_replaces_many_partitions() {
         const NAME: &str = "liveness/many-elections";
         const SEED: u64 = 77;
         let file = embedded::files().iter().find(|(name, _)| *name == NAME);
-        let (_, text) = file.expect("it is in the library");
+        let (_, text) = file.expect("the scenario is in the library");
         let scenario = parse(NAME, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
         let plan = draw(&scenario, SEED).without_lines();
         assert!(plan.faults().count() > 50);
@@ -205,13 +205,13 @@ mod tests {
             bug: Some("backoff-never-resets".to_owned()),
             ..RunSpec::new(plan.clone())
         };
-        let goal = Goal::of(&run(&spec).record).expect("it fails");
+        let goal = Goal::of(&run(&spec).record).expect("the run fails");
         let scribe = Scribe::new(Repro {
             scenario: NAME.to_owned(),
             seed: SEED,
             ..Repro::default()
         });
-        let plans = one_for_all(&plan, &scribe.message_kinds());
+        let plans = replace_all_faults(&plan, &scribe.message_kinds());
         for plan in &plans {
             assert_eq!(plan.faults().count(), 1);
         }
@@ -229,7 +229,7 @@ mod tests {
             tried: BTreeSet::new(),
         };
         let candidates: Vec<_> = plans.into_iter().map(Into::into).collect();
-        let hit = case.first(&candidates).expect("one of them does");
+        let hit = case.first(&candidates).expect("one candidate fails");
         assert_eq!(hit.plan.nemesis[0].fault.kind(), "lose");
     }
 }

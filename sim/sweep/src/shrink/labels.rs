@@ -1,27 +1,28 @@
-//! What is left of a plan, labelled by trying: a fault or a setting is *needed* when the file without
-//! it does not fail so, and an amount is *free* as far as others in its place do.
+//! Labels each line of the shrunk file by experiment.
 //!
-//! A fault that turns out not to be needed is taken out, and all is tried anew.
+//! A fault or setting is *needed* if the file does not reproduce the failure without it. An amount
+//! is *free* within the range of values that still fail. An entry that turns out not to be needed
+//! is removed before labelling.
 
 use crate::shrink::amounts::{Amount, Kind};
 use crate::shrink::brief::Brief;
 use crate::shrink::search::Search;
 
-/// A label of what the run does not fail without.
+/// The label of a line without which the failure does not occur.
 pub const NEEDED: &str = "  # needed";
-/// A label of what stays though the run fails in the same way without it: a script that expects
-/// something after other steps, or a run that fails without its planted bug as well.
-const KEPT: &str = "  # kept: without it, the same failure means something else";
-/// A label of what was not tried because the budget was spent.
-const UNTRIED: &str = "  # not tried: the budget was spent";
+/// The label of a line without which the same check fails for a different reason: an expectation
+/// has lost its context, or the run fails even without its injected bug.
+const KEPT: &str = "  # kept: without it, the same check fails for a different reason";
+/// The label of a line that was not tested.
+const UNTRIED: &str = "  # not tried: the budget ran out";
 
 impl Search<'_> {
-    /// The file of the best plan, each line of which says whether it is needed.
+    /// Returns the file of the best plan, with a comment on each line that says whether it is needed.
     pub fn labelled(&mut self) -> Brief {
-        self.roomier();
+        self.center_amounts();
         self.settings();
         let mut brief = self.case.scribe.brief(&self.best);
-        while let Some(smaller) = self.one_less(&brief) {
+        while let Some(smaller) = self.remove_one_entry(&brief) {
             brief = smaller;
         }
         let mut labelled = brief.clone();
@@ -50,7 +51,7 @@ impl Search<'_> {
             } else {
                 &mut labelled.settings[amount.line].1
             };
-            // Several in a line go by their keys.
+            // If a line has several amounts, each label names its key.
             let several = amounts
                 .iter()
                 .filter(|other| (other.listed, other.line) == at)
@@ -66,8 +67,8 @@ impl Search<'_> {
         labelled
     }
 
-    /// The file without one of its faults, steps or single decisions, if that still fails so.
-    fn one_less(&mut self, brief: &Brief) -> Option<Brief> {
+    /// Removes one fault, step or override if the run still fails without it, and returns the file.
+    fn remove_one_entry(&mut self, brief: &Brief) -> Option<Brief> {
         let blocks = brief.blocks().into_iter();
         let candidates: Vec<_> = blocks
             .map(|block| brief.without_block(&block).into())
@@ -82,16 +83,16 @@ impl Search<'_> {
         }
         match self.case.anew(&without.clone().into()) {
             Some((plan, record)) if self.case.meets(&plan, &record) => {
-                "  # free: without it, it fails as well"
+                "  # free: the run also fails without it"
             }
             Some((_, record)) if self.case.goal.is_met(&record) => KEPT,
             _ => NEEDED,
         }
     }
 
-    /// Amounts go to the middle of what fails around them, where a small change of the engine, or of
-    /// another amount, does not make the run pass.
-    fn roomier(&mut self) {
+    /// Moves each amount towards the middle of its failing range, so that the reproducer survives
+    /// small changes to the engine or to other amounts.
+    fn center_amounts(&mut self) {
         let mut place = 0;
         loop {
             let brief = self.case.scribe.brief(&self.best);
@@ -119,8 +120,9 @@ impl Search<'_> {
         }
     }
 
-    /// Whether this file fails so; none when the budget is spent. One that cannot be read does not.
-    fn tried(&mut self, brief: &Brief) -> Option<bool> {
+    /// Returns whether a file reproduces the failure, or `None` if the budget has run out. An invalid
+    /// file does not reproduce it.
+    fn reproduces(&mut self, brief: &Brief) -> Option<bool> {
         if self.case.is_over() {
             return None;
         }
@@ -128,31 +130,32 @@ impl Search<'_> {
         Some(tried.is_some_and(|(plan, record)| self.case.meets(&plan, &record)))
     }
 
-    /// How far an amount can go either way, in a few steps, as long as the run fails so.
+    /// Returns the label that gives the range of values over which an amount still fails.
     fn range(&mut self, brief: &Brief, amount: &Amount) -> String {
         let Some((ends, beyond)) = self.ends(brief, amount) else {
             return UNTRIED.trim_start_matches("  # ").to_owned();
         };
         let [low, high] = ends.map(|end| amount.shown(end));
         if ends == [amount.value; 2] && !beyond.is_empty() {
-            format!("needed: not {}", beyond.join(", nor "))
+            format!("needed: does not fail at {}", beyond.join(" or "))
         } else {
-            format!("free: {low} to {high} fail")
+            format!("free: fails from {low} to {high}")
         }
     }
 
-    /// The least and the most that fail, and what is beyond them; none when the budget is spent.
+    /// Returns the lowest and highest tested values that fail, and the next values that do not.
+    /// Returns `None` if the budget runs out.
     fn ends(&mut self, brief: &Brief, amount: &Amount) -> Option<([i64; 2], Vec<String>)> {
         let mut ends = [amount.value; 2];
         let mut beyond = Vec::new();
         for (end, values) in ends.iter_mut().zip([amount.less(), amount.more()]) {
             for value in values {
                 let moved = amount.set(brief, value);
-                // Beyond what the format allows there is nothing to try.
+                // The value is outside the range that the format allows.
                 if self.case.scribe.read(&moved.text()).is_none() {
                     break;
                 }
-                if !self.tried(&moved)? {
+                if !self.reproduces(&moved)? {
                     beyond.push(amount.shown(value));
                     break;
                 }

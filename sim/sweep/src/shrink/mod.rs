@@ -1,15 +1,16 @@
-//! From a run that fails to a short reproducer that fails the same check.
+//! Reduces a failing run to a short reproducer that fails the same check.
 //!
-//! A [`case`] says what must fail, and tries plans. [`brief`] writes a plan in as few lines as the
-//! format allows, and reads it back: what is tried is always what can be written. [`edits`] and
-//! [`faults`] make smaller plans out of one, [`amounts`] rounder ones, `instead` puts one fault in the
-//! place of many, `dice` makes up for some with another seed, and [`decisions`] swaps the weather for
-//! the few decisions of it that matter.
-//! [`search`] goes through all of them until nothing helps any more, and [`labels`] says of what is
-//! left which of it is needed.
+//! - [`search`] applies the passes below until none of them makes progress.
+//! - [`case`] defines the failure to preserve, and runs candidate plans.
+//! - [`brief`] writes a plan as minimal TOML and reads it back, so that only plans that can be
+//!   written are tried.
+//! - [`edits`] and [`faults`] derive smaller plans, and [`amounts`] derives rounder numbers.
+//! - `instead` replaces several faults by one, and `dice` tries smaller plans under other seeds.
+//! - [`decisions`] replaces background faults by the few random decisions that matter.
+//! - [`labels`] marks each remaining line as needed or not.
 //!
-//! What is found depends on the plan, the goal and the budget, which counts events. It does not depend
-//! on how many threads try plans, nor on the clock, which can only end the search.
+//! The result depends on the plan, the goal and the event budget. It does not depend on the number
+//! of threads, and the wall clock can only stop the search early.
 
 pub mod amounts;
 pub mod brief;

@@ -1,9 +1,8 @@
-//! The search: pass after pass over the best plan so far, until none of them helps any more.
+//! The greedy search: applies passes to the best plan so far until none makes progress.
 //!
-//! What comes after the failure goes first, then faults and steps, clients, operations, replicas; then
-//! settings go back to what is usual, faults become less and surer, and amounts rounder. Each pass
-//! tries its candidates in an order of its own, and takes the first that still fails: the best so far
-//! is never given up for one that is larger in what the pass is about.
+//! The passes remove the time after the failure, then faults and steps, clients, operations and
+//! replicas. They then restore default settings, simplify faults and round amounts. Each pass takes
+//! its first candidate that still fails, and never enlarges the aspect of the plan that it reduces.
 
 use std::collections::BTreeMap;
 
@@ -19,50 +18,50 @@ use crate::shrink::brief::{Brief, Place};
 use crate::shrink::case::{Candidate, Case, Goal, Spent};
 use crate::shrink::{edits, faults};
 
-/// The most of a message that a title has.
+/// The maximum number of characters of the failure message in a title.
 const MESSAGE_MAX: usize = 160;
-/// Parts of four of the budget that the search has. The rest is for labels.
-const OF_THE_SEARCH: u64 = 3;
+/// The quarters of the budget that the search may use. The rest is for labelling.
+const SEARCH_QUARTERS: u64 = 3;
 
-/// A short reproducer.
+/// A shrunk reproducer.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Shrunk {
-    /// The file.
+    /// The reproducer's TOML.
     pub file: String,
-    /// Its lines of faults and single decisions.
+    /// The number of lines of faults, steps and overrides.
     pub decisions: usize,
-    /// Its lines of settings, faults and single decisions.
+    /// The number of lines of settings, faults, steps and overrides.
     pub lines: usize,
-    /// Its plan.
+    /// The shrunk plan.
     pub plan: Plan,
-    /// Its run.
+    /// The result of running the plan.
     pub record: RunRecord,
-    /// What was spent.
+    /// The work that shrinking took.
     pub spent: Spent,
-    /// Nothing smaller was found that was left to try.
+    /// Whether the search finished before its budget ran out.
     pub is_done: bool,
 }
 
-/// Makes the plan small, and labels what is left. `told` hears of everything better, with its file.
+/// Shrinks `plan` and labels the remaining lines. Calls `on_improvement` with each better plan.
 ///
 /// # Errors
-/// The plan cannot be written, or the file that was found does not fail as its plan did.
+/// Fails if a plan cannot be written as a file that fails in the same way.
 pub fn shrink(
     mut case: Case<'_>,
     plan: &Plan,
-    told: &mut dyn FnMut(&Plan, &Case<'_>),
+    on_improvement: &mut dyn FnMut(&Plan, &Case<'_>),
 ) -> Result<Shrunk, String> {
     let (best, record) = written(&case, plan)?;
     case.knows(&best);
     case.stands_on(&best, &record);
     let all = case.budget;
-    case.budget = all / 4 * OF_THE_SEARCH;
+    case.budget = all / 4 * SEARCH_QUARTERS;
     let mut search = Search {
         case,
         best,
         record,
         silent: false,
-        told,
+        told: on_improvement,
     };
     let is_done = search.whole();
     search.case.budget = all;
@@ -76,7 +75,7 @@ pub fn shrink(
         .titled(&brief, &best, &title(plan, &record), &why)
         .text();
     if scribe.read(&file).as_ref() != Some(&best) {
-        return Err("the file that was written does not hold its plan".to_owned());
+        return Err("the shrunk file does not parse back to its plan".to_owned());
     }
     Ok(Shrunk {
         file,
@@ -89,35 +88,36 @@ pub fn shrink(
     })
 }
 
-/// The plan as it is written down and read back, and its run, which fails as it must.
+/// Writes `plan` as a reproducer, reads it back and runs it. Returns that plan and its result.
 ///
 /// # Errors
-/// The plan cannot be written, or does not fail in the same way then.
+/// Fails if the plan cannot be written, or then fails differently.
 pub fn written(case: &Case<'_>, plan: &Plan) -> Result<(Plan, RunRecord), String> {
     let plan = case
         .scribe
-        .settled(&without_purpose(plan).without_lines())
-        .ok_or("this plan cannot be written down")?;
+        .settled(&for_single_run(plan).without_lines())
+        .ok_or("the plan cannot be written as a reproducer")?;
     let record = case.run(&plan);
     if case.goal.is_met(&record) {
         Ok((plan, record))
     } else {
-        Err("the plan that was written down does not fail in the same way".to_owned())
+        Err("the plan fails differently after it is written as a reproducer".to_owned())
     }
 }
 
-/// The plan as one that is there to fail: nothing is asked of many runs.
-fn without_purpose(plan: &Plan) -> Plan {
+/// Removes the scenario's own requirements and its search strategy, which a reproducer does not
+/// need.
+fn for_single_run(plan: &Plan) -> Plan {
     let mut plan = plan.clone();
     plan.checks = Checks::default();
-    // What a search found is named by its branches: nothing is searched any more.
+    // The plan's branches already pin the run that the search found.
     if plan.strategy == Strategy::Branching {
         plan.strategy = Strategy::default();
     }
     plan
 }
 
-/// Where it comes from and what happens, in a line.
+/// Returns the reproducer's `title`: its origin and its failure.
 fn title(from: &Plan, record: &RunRecord) -> String {
     let check = record.check.as_deref().unwrap_or_default();
     let message = record.message.as_deref().unwrap_or_default();
@@ -133,7 +133,7 @@ fn title(from: &Plan, record: &RunRecord) -> String {
     )
 }
 
-/// What is left, in a sentence.
+/// Returns the reproducer's `why`, which lists the remaining faults.
 fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
     let mut kinds: BTreeMap<&str, u64> = BTreeMap::new();
     for fault in plan.faults() {
@@ -143,7 +143,7 @@ fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
         .iter()
         .map(|(kind, times)| match times {
             1 => (*kind).to_owned(),
-            times => format!("{times} of {kind}"),
+            times => format!("{times} x {kind}"),
         })
         .collect();
     let mut why = match plan.faults().count() {
@@ -154,27 +154,24 @@ fn why(from: &Plan, plan: &Plan, left_out: Option<String>) -> String {
     if let Some(left_out) = left_out {
         why.push_str(&format!("; the heal leaves {left_out}"));
     }
-    format!(
-        "{why}. The run that it was shrunk from had {}.",
-        from.faults().count()
-    )
+    format!("{why}. The original run had {}.", from.faults().count())
 }
 
-/// What the search has.
+/// The state of the search.
 pub struct Search<'a> {
-    /// The case, with what was spent.
+    /// Runs the candidates and tracks the budget.
     pub case: Case<'a>,
-    /// The smallest plan so far.
+    /// The smallest failing plan so far.
     pub best: Plan,
-    /// Its run.
+    /// The result of running `best`.
     pub record: RunRecord,
-    /// What is found now may yet be given up.
+    /// Whether improvements are tentative, so that `told` is not called for them.
     pub silent: bool,
-    /// Told of everything better that is found.
+    /// Called with each better plan.
     pub told: &'a mut dyn FnMut(&Plan, &Case<'_>),
 }
 
-/// Settings that have passes of their own: taking them out would mean more of something.
+/// Settings that have their own passes, because their defaults could make the run larger.
 const OWN_PASS: [(&str, &str); 5] = [
     ("cluster", "replicas"),
     ("workload", "clients"),
@@ -183,8 +180,9 @@ const OWN_PASS: [(&str, &str); 5] = [
     ("heal", "at"),
 ];
 
-/// Whether a setting does not go back to what is usual: the failure may be judged by it.
-fn stays(goal: &Goal, (section, key): &Place) -> bool {
+/// Returns whether a setting must not be reset to its default, because it has its own pass or is
+/// the time limit that the run violates.
+fn must_keep(goal: &Goal, (section, key): &Place) -> bool {
     match key.as_str() {
         "progress-within" => goal.class == Verdict::Liveness,
         "first-answer-within" => goal.check == RECOVERY_TIME,
@@ -193,29 +191,27 @@ fn stays(goal: &Goal, (section, key): &Place) -> bool {
 }
 
 impl Search<'_> {
-    /// Goes on until nothing helps, or the budget is spent.
-    ///
-    /// Says whether it was not the budget that ended it.
+    /// Applies all passes until none makes progress. Returns `false` if the budget ran out first.
     pub fn whole(&mut self) -> bool {
         self.take(&[edits::apart(&self.best).into()]);
         let is_done = loop {
             let before = self.best.clone();
             self.structure();
-            self.one_for_all();
-            self.tell("one for all");
-            self.two_in_one();
-            self.tell("two in one");
-            self.other_dice();
-            self.tell("other dice");
+            self.replace_all_faults();
+            self.log_pass("replace all faults");
+            self.merge_faults();
+            self.log_pass("merge faults");
+            self.try_other_seeds();
+            self.log_pass("other seeds");
             self.descend(|plan, _| faults::simpler_faults(plan));
-            self.tell("faults");
+            self.log_pass("faults");
             self.descend(|plan, _| edits::sooner(plan));
-            self.tell("times");
+            self.log_pass("times");
             self.amounts();
-            self.tell("amounts");
+            self.log_pass("amounts");
             if self.best == before {
                 self.decisions();
-                self.tell("decisions");
+                self.log_pass("decisions");
             }
             if self.case.is_over() || self.best == before {
                 break !self.case.is_over();
@@ -227,23 +223,23 @@ impl Search<'_> {
         is_done
     }
 
-    /// What there is: faults and steps, clients, operations, replicas, and settings that are not usual.
+    /// Removes faults, steps, clients, operations, replicas and non-default settings.
     fn structure(&mut self) {
         loop {
             let before = self.best.clone();
             self.heal_early();
-            self.tell("heal");
+            self.log_pass("heal");
             self.pieces();
-            self.tell("pieces");
+            self.log_pass("entries");
             self.descend(|plan, _| edits::shorter_scripts(plan));
-            self.tell("script");
+            self.log_pass("script");
             self.take(&[edits::by_the_seed(&self.best).into()]);
             self.descend(|plan, _| edits::fewer_clients(plan));
-            self.tell("clients");
+            self.log_pass("clients");
             self.descend(|plan, _| edits::fewer_operations(plan));
-            self.tell("operations");
+            self.log_pass("operations");
             self.descend(|plan, _| edits::fewer_replicas(plan));
-            self.tell("replicas");
+            self.log_pass("replicas");
             self.settings();
             self.descend(|plan, case| {
                 let brief = case.scribe.brief(plan);
@@ -253,17 +249,17 @@ impl Search<'_> {
                 };
                 edits::simpler_settings(plan, is_written)
             });
-            self.tell("settings");
+            self.log_pass("settings");
             if self.case.is_over() || self.best == before {
                 return;
             }
         }
     }
 
-    /// What a pass has come to, for `-vv`.
-    fn tell(&self, pass: &str) {
+    /// Logs the progress after a pass, for `-vv`.
+    fn log_pass(&self, pass: &str) {
         tracing::debug!(target: LOG_TARGET,
-            "{pass}: {} runs, {} events so far, {} pieces, {} operations",
+            "{pass}: {} runs, {} events so far, {} entries, {} operations",
             self.case.spent.runs,
             self.case.spent.events,
             edits::pieces(&self.best),
@@ -271,7 +267,7 @@ impl Search<'_> {
         );
     }
 
-    /// Takes the first of these that fails as it must, and says which it was.
+    /// Makes the first failing candidate the best plan, and returns its index.
     pub(super) fn take(&mut self, candidates: &[Candidate]) -> Option<usize> {
         let hit = self.case.first(candidates)?;
         (self.best, self.record) = (hit.plan, hit.record);
@@ -281,8 +277,8 @@ impl Search<'_> {
         Some(hit.place)
     }
 
-    /// Makes candidates of the best plan, takes one, and goes on from its place, until none of them
-    /// fails.
+    /// Repeatedly derives candidates from the best plan and takes the first that fails, until none
+    /// does. Each round resumes at the index of the last hit.
     pub(super) fn descend<C: Into<Candidate>>(
         &mut self,
         make: impl Fn(&Plan, &Case<'_>) -> Vec<C>,
@@ -305,7 +301,7 @@ impl Search<'_> {
         }
     }
 
-    /// The heal comes right after the failure, or before it, when that is after the heal.
+    /// Moves the heal earlier, at the latest to just after the failure.
     fn heal_early(&mut self) {
         self.descend(|plan, _| {
             let at = plan.heal.at.0;
@@ -313,14 +309,14 @@ impl Search<'_> {
             let early = parts.map(|(part, of)| Instant(at / of * part));
             early.map(|at| edits::healed_at(plan, at)).into()
         });
-        let failed = after(&self.record);
+        let failed = just_after(&self.record);
         if failed < self.best.heal.at {
             let healed = edits::healed_at(&self.best, failed);
             self.take(&[healed.into()]);
         }
     }
 
-    /// Pieces go by halves, quarters and so on, down to single ones.
+    /// Removes entries by delta debugging: all, then halves, quarters and so on down to single ones.
     pub(super) fn pieces(&mut self) {
         let mut size = edits::pieces(&self.best);
         while size > 0 {
@@ -339,11 +335,11 @@ impl Search<'_> {
         }
     }
 
-    /// Settings go back to what they are where nothing is said: all, a section, or one.
+    /// Resets settings to their defaults: all at once, then by section, then one by one.
     pub(super) fn settings(&mut self) {
         self.descend(|plan, case| {
             let brief = case.scribe.brief(plan);
-            let stays = |place: &Place| stays(&case.goal, place);
+            let stays = |place: &Place| must_keep(&case.goal, place);
             let all = brief.without(|place| !stays(place));
             let mut candidates: Vec<Brief> = vec![all];
             let mut sections: Vec<&String> =
@@ -365,7 +361,7 @@ impl Search<'_> {
         });
     }
 
-    /// Amounts become rounder, one after the other.
+    /// Rounds each amount in turn.
     fn amounts(&mut self) {
         let mut next = 0;
         loop {
@@ -378,7 +374,7 @@ impl Search<'_> {
             let candidates: Vec<Candidate> = rounder
                 .map(|value| amount.set(&brief, value).into())
                 .collect();
-            // A round amount may be rounded again: it is another one then.
+            // After a hit, try to round the same amount further.
             if self.take(&candidates).is_none() {
                 next += 1;
             }
@@ -389,12 +385,12 @@ impl Search<'_> {
     }
 }
 
-/// A moment after the last event of a run, in whole milliseconds.
+/// Returns a time just after the last event of a run, in whole milliseconds.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "virtual seconds are small, and not below zero"
+    reason = "virtual times are small and not negative"
 )]
-fn after(record: &RunRecord) -> Instant {
+fn just_after(record: &RunRecord) -> Instant {
     Instant((record.virtual_seconds * 1000.0 + 1.0).ceil() as u64 * 1_000_000)
 }

@@ -1,4 +1,4 @@
-//! Shrinking as a whole, of runs that are short.
+//! End-to-end tests of the shrinker on short runs.
 
 use std::collections::BTreeSet;
 
@@ -20,12 +20,12 @@ use crate::shrink::edits;
 use crate::shrink::labels::NEEDED;
 use crate::shrink::search::{Shrunk, shrink};
 
-/// A request that is tried again at another leader is executed again: it takes a change of leader, and
-/// little else of all this.
+/// With [`BUG`], a request that is retried at a new leader is executed twice. That needs a leader
+/// change, and almost nothing else in this scenario.
 const CUT_OFF: &str = r#"
 format = 1
-title = "A leader that is cut off, among much else"
-why = "Most of it has nothing to do with what fails."
+title = "A partitioned leader and several other faults"
+why = "Most of the faults are irrelevant to the failure."
 [network]
 latency = { shape = "exponential", mean = "2ms", max = "40ms" }
 loss = "1%"
@@ -106,11 +106,11 @@ fn shrunk(jobs: usize, budget: u64) -> (Shrunk, Vec<Plan>) {
     let shrunk = shrink(case(goal(), jobs, budget), &plan(), &mut |plan, _| {
         better.push(plan.clone());
     });
-    (shrunk.expect("it can be written down"), better)
+    (shrunk.expect("the plan can be written"), better)
 }
 
 #[test]
-fn a_planted_bug_becomes_a_few_lines_that_fail_the_same_check() {
+fn injected_bug_shrinks_to_a_few_lines_that_fail_the_same_check() {
     let (one, better) = shrunk(1, 20_000_000);
     let goal = goal();
     assert!(goal.is_met(&one.record) && one.is_done, "{}", one.file);
@@ -124,13 +124,13 @@ fn a_planted_bug_becomes_a_few_lines_that_fail_the_same_check() {
         assert!(goal.is_met(&record), "{:?}", record.check);
     }
 
-    // However many threads try plans, they find the same.
+    // The result does not depend on the number of threads.
     let (two, _) = shrunk(2, 20_000_000);
     assert_eq!((&one.file, one.spent), (&two.file, two.spent));
 
-    // It replays to the digest that it names.
+    // The file replays to its recorded digest.
     let scribe = Scribe::new(repro(Some(BUG)));
-    let read = scribe.read(&one.file).expect("it can be read");
+    let read = scribe.read(&one.file).expect("the file is valid");
     let replayed = run(&spec(read, Some(BUG))).record;
     assert_eq!(
         (&replayed.digest, &replayed.message),
@@ -138,7 +138,7 @@ fn a_planted_bug_becomes_a_few_lines_that_fail_the_same_check() {
     );
     assert!(one.file.contains(&replayed.digest), "{}", one.file);
 
-    // Without what is needed, it does not fail so.
+    // Removing any entry that is labelled as needed removes the failure.
     let lines: Vec<&str> = one.file.lines().collect();
     let mut needed = 0;
     for (place, line) in lines.iter().enumerate() {
@@ -158,7 +158,7 @@ fn a_planted_bug_becomes_a_few_lines_that_fail_the_same_check() {
 }
 
 #[test]
-fn what_fails_another_check_is_not_taken() {
+fn candidate_that_fails_another_check_is_rejected() {
     let Goal { class, check, site } = goal();
     let fails: [Candidate; 1] = [plan().into()];
     let hit = |class, check: &str| {
@@ -175,14 +175,14 @@ fn what_fails_another_check_is_not_taken() {
 }
 
 #[test]
-fn an_audit_that_fails_another_check_is_another_failure() {
+fn audit_failures_are_distinguished_by_their_inner_check() {
     let goal = |message: &str| {
         let record = RunRecord {
             check: Some("fencing-audit".to_owned()),
             message: Some(message.to_owned()),
             ..RunRecord::blank("a", 1, Verdict::Safety)
         };
-        Goal::of(&record).expect("it fails")
+        Goal::of(&record).expect("the run fails")
     };
     let order =
         goal("in a fork where r1 promised r2 and lost its power (linearizability): no order");
@@ -194,24 +194,24 @@ fn an_audit_that_fails_another_check_is_another_failure() {
     assert_ne!(order, answers);
 }
 
-/// Nobody writes within so short a time, and shorter ones fail as well.
+/// No write can complete within the limit, so a different limit would be a different failure.
 #[test]
-fn the_time_that_the_engine_has_stays() {
+fn violated_time_limit_is_not_shrunk() {
     let mut plan = plan();
     plan.heal.progress_within = Span::from_micros(1300);
     plan.heal.first_answer_within = plan.heal.progress_within;
     let record = run(&spec(plan.clone(), None)).record;
     assert_eq!(record.check.as_deref(), Some("progress"), "{record:?}");
-    let mut case = case(Goal::of(&record).expect("it fails"), 1, 1_000_000);
+    let mut case = case(Goal::of(&record).expect("the run fails"), 1, 1_000_000);
     case.spec = spec(plan.clone(), None);
     case.scribe = Scribe::new(repro(None));
-    let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("it can be written down");
+    let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let within = |plan: &Plan| plan.heal.progress_within;
     assert_eq!(within(&shrunk.plan), within(&plan), "{}", shrunk.file);
 }
 
 #[test]
-fn the_first_that_fails_is_taken_whichever_thread_is_done_first() {
+fn first_failing_candidate_wins_for_any_number_of_threads() {
     let fine = edits::without(&plan(), &(0..4));
     let quick = edits::healed_at(&plan(), Instant(3_500_000_000));
     let all: Vec<Candidate> = [fine, plan(), quick].map(Candidate::from).into();
@@ -219,14 +219,14 @@ fn the_first_that_fails_is_taken_whichever_thread_is_done_first() {
         let mut case = case(goal(), jobs, u64::MAX);
         let hit = case.first(&all).expect("the second fails");
         assert_eq!((hit.place, case.spent.runs), (1, 2), "{jobs} jobs");
-        // What was tried is not tried again.
+        // Candidates that were already tried are skipped.
         assert_eq!(case.first(&all[..2]).map(|hit| hit.place), None);
         assert_eq!(case.spent.runs, 2);
     }
 }
 
 #[test]
-fn a_budget_ends_the_search_with_something_that_fails() {
+fn exhausted_budget_still_gives_a_failing_plan() {
     let (shrunk, better) = shrunk(1, 100_000);
     assert!(!shrunk.is_done && goal().is_met(&shrunk.record));
     assert!(
@@ -237,7 +237,7 @@ fn a_budget_ends_the_search_with_something_that_fails() {
 }
 
 #[test]
-fn what_the_weather_decided_goes_the_same_when_it_is_told() {
+fn overrides_reproduce_the_background_faults() {
     let plan = plan();
     let of = |plan: &Plan| run(&spec(plan.clone(), Some(BUG))).record;
     let all = decisions(&spec(plan.clone(), Some(BUG)));
@@ -245,25 +245,29 @@ fn what_the_weather_decided_goes_the_same_when_it_is_told() {
     let quiet = usual
         .brief(&plan)
         .without(|(section, _)| section == "network");
-    let quiet = usual.read(&quiet.text()).expect("it can be read");
-    let told = Plan {
+    let quiet = usual.read(&quiet.text()).expect("the file is valid");
+    let overridden = Plan {
         overrides: deviations(all, &quiet),
         ..quiet.clone()
     };
-    let (weather, told) = (of(&plan), of(&told));
-    assert!(told.faults["override"] > 500, "{:?}", told.faults);
-    assert_eq!(
-        (&weather.digest, &weather.message),
-        (&told.digest, &told.message)
+    let (original, overridden) = (of(&plan), of(&overridden));
+    assert!(
+        overridden.faults["override"] > 500,
+        "{:?}",
+        overridden.faults
     );
-    assert_ne!(weather.digest, of(&quiet).digest);
+    assert_eq!(
+        (&original.digest, &original.message),
+        (&overridden.digest, &overridden.message)
+    );
+    assert_ne!(original.digest, of(&quiet).digest);
 }
 
-/// What is expected is wrong: no fault is needed, and all that was asked is.
+/// The expectation is wrong, so the fault is not needed, but the client operations are.
 const WRONG: &str = r#"
 format = 1
 title = "The wrong value is expected"
-why = "What a script expects rests on what it asked before."
+why = "An expectation depends on the operations before it."
 [[step]]
 invoke = { client = "c1", op = "put", key = "x", value = "1", expect = "ok" }
 [[step]]
@@ -280,16 +284,16 @@ at = "8s"
 "#;
 
 #[test]
-fn what_an_expectation_rests_on_stays() {
+fn operations_before_an_expectation_are_kept() {
     let scenario = parse("wrong", WRONG, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
     let plan = draw(&scenario, SEED).without_lines();
     let record = run(&spec(plan.clone(), None)).record;
     let message = record.message.clone().unwrap_or_default();
     assert!(message.starts_with("step 4: expected"), "{message}");
-    let mut case = case(Goal::of(&record).expect("it fails"), 1, 5_000_000);
+    let mut case = case(Goal::of(&record).expect("the run fails"), 1, 5_000_000);
     case.spec = spec(plan.clone(), None);
     case.scribe = Scribe::new(repro(None));
-    let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("it can be written down");
+    let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
     let left: Vec<&Verb> = shrunk.plan.script.iter().map(|step| &step.verb).collect();
     let rests_on = [&plan.script[0], &plan.script[2], &plan.script[3]];
     assert_eq!(left, rests_on.map(|step| &step.verb), "{}", shrunk.file);
@@ -297,9 +301,9 @@ fn what_an_expectation_rests_on_stays() {
 }
 
 #[test]
-fn what_passes_without_its_bug_does_so_once_it_is_small() {
+fn shrunk_plan_still_passes_without_its_bug() {
     const NAME: &str = "liveness/chosen-by-the-dead";
-    const ITS: &str = "deaf-candidate-deposes-forever";
+    const OTHER_BUG: &str = "deaf-candidate-deposes-forever";
     let (_, text) = embedded::files()
         .iter()
         .find(|(name, _)| *name == NAME)
@@ -308,20 +312,24 @@ fn what_passes_without_its_bug_does_so_once_it_is_small() {
     let plan = draw(&scenario, 1).without_lines();
     let with = |bug| run(&spec(plan.clone(), bug)).record;
     assert!(!with(None).verdict.is_failure());
-    let mut case = case(Goal::of(&with(Some(ITS))).expect("it fails"), 1, 2_000_000);
-    case.spec = spec(plan.clone(), Some(ITS));
+    let mut case = case(
+        Goal::of(&with(Some(OTHER_BUG))).expect("the run fails"),
+        1,
+        2_000_000,
+    );
+    case.spec = spec(plan.clone(), Some(OTHER_BUG));
     case.scribe = Scribe::new(Repro {
         seed: 1,
-        ..repro(Some(ITS))
+        ..repro(Some(OTHER_BUG))
     });
-    let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("it can be written down");
-    let mended = run(&spec(shrunk.plan.clone(), None)).record;
-    assert!(!mended.verdict.is_failure(), "{}", shrunk.file);
+    let shrunk = shrink(case, &plan, &mut |_, _| ()).expect("the plan can be written");
+    let fixed = run(&spec(shrunk.plan.clone(), None)).record;
+    assert!(!fixed.verdict.is_failure(), "{}", shrunk.file);
     assert!(edits::pieces(&shrunk.plan) < edits::pieces(&plan));
 }
 
 #[test]
-fn every_plan_of_the_library_comes_back_from_its_brief_file() {
+fn every_library_plan_round_trips_through_its_minimal_file() {
     for (name, text) in embedded::files() {
         let scenario = parse(name, text, &[], &names()).unwrap_or_else(|error| panic!("{error}"));
         let seed = scenario.repro.as_ref().map_or(5, |repro| repro.seed);
