@@ -1,8 +1,51 @@
-//! How cargo is started from here.
+//! Runs cargo and finds the programs that it builds.
 
+use std::path::PathBuf;
 use std::process::Command;
 
-/// The cargo that runs this.
+use serde_json::Value;
+
+use crate::process;
+
+/// Returns a command for the cargo that started this program, or else the one on `PATH`.
 pub fn command() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
+}
+
+/// Runs a cargo build command and returns the paths of the programs that it built.
+pub fn build(cargo: &mut Command) -> Result<Vec<PathBuf>, String> {
+    let messages = process::stdout(cargo.args(["--message-format", "json-render-diagnostics"]))?;
+    let program = |line| {
+        let message: Value = serde_json::from_str(line).ok()?;
+        Some(PathBuf::from(message["executable"].as_str()?))
+    };
+    Ok(messages.lines().filter_map(program).collect())
+}
+
+/// Returns the path of the program called `name` among the results of [`build`].
+pub fn find_program(programs: &[PathBuf], name: &str) -> Result<PathBuf, String> {
+    let is_named = |path: &&PathBuf| path.file_stem().is_some_and(|stem| stem == name);
+    let program = programs.iter().find(is_named).cloned();
+    program.ok_or_else(|| format!("cargo built no program called {name}"))
+}
+
+/// The workspace's programs in the dev profile, which optimises the simulation crates.
+pub struct DevBuild {
+    pub synod: PathBuf,
+    pub xtask: PathBuf,
+    pub xtask_sim: PathBuf,
+}
+
+impl DevBuild {
+    /// Builds the programs, sharing every crate with `cargo test --workspace`.
+    pub fn new() -> Result<Self, String> {
+        // The features of a dependency vary with the selected packages, and with whether
+        // dev-dependencies are in use. `--examples` is the cheapest way to put them in use.
+        let programs = build(command().args(["build", "--workspace", "--bins", "--examples"]))?;
+        Ok(Self {
+            synod: find_program(&programs, "synod")?,
+            xtask: find_program(&programs, "xtask")?,
+            xtask_sim: find_program(&programs, "xtask-sim")?,
+        })
+    }
 }

@@ -1,115 +1,239 @@
-//! What a change must pass, in the order in which it fails cheapest.
+//! `ci`: the checks that a change must pass. This command installs nothing; `.ci/run` does that.
+//!
+//! The default steps reuse the build of `cargo test --workspace`. `--full` adds the long sweeps and
+//! the steps that need a build of their own.
 
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Mutex;
+use std::thread;
 use std::time::Instant;
 
-use crate::{browser, cargo, check_isolation, harness_template, published_bugs, tidy};
+use crate::cargo::{self, DevBuild};
+use crate::subjects;
+use crate::workspace::{error_at, files_below};
 
-/// Seeds of the smoke sweep, far from those that others use.
-const SMOKE_SEEDS: &str = "300000..301000";
+/// The folder for each step's log and sweep results.
+const OUT: &str = "target/ci";
 
-/// What an operation cost in it, commit by commit.
+/// The recorded cost of a client operation, one line per commit.
+const COMMITTED_COSTS: &str = "sim/tests/costs.jsonl";
+
+/// The copy of [`COMMITTED_COSTS`] to which the cost sweep appends, so that the tree stays clean.
 const COSTS: &str = "target/costs.jsonl";
 
-/// The bugs of the short hunt, of several components.
-const QUARRY: [&str; 4] = [
-    "accept-below-promise",
-    "promise-before-fsync",
-    "accepted-before-fsync",
-    "torn-tail-not-truncated",
-];
+/// Injected bugs of several components that a short hunt must detect.
+const HUNTED_BUGS: &str =
+    "accept-below-promise promise-before-fsync accepted-before-fsync torn-tail-not-truncated";
 
-/// Runs all steps, and stops at the first that fails.
-///
-/// # Errors
-/// The step that failed.
-pub fn run(without_tests: bool) -> Result<(), String> {
-    cargo("formatting", &["fmt", "--all", "--check"])?;
-    step("tidy", tidy::run)?;
-    cargo(
-        "clippy",
-        &[
-            "clippy",
-            "--quiet",
-            "--workspace",
-            "--all-targets",
-            "--",
-            "--deny",
-            "warnings",
-        ],
-    )?;
-    if !without_tests {
-        cargo("tests", &["test", "--workspace"])?;
-    }
-    cargo("release build", &["build", "--quiet", "--release"])?;
-    // The line of this commit is not put into what is committed.
-    std::fs::copy("sim/tests/costs.jsonl", COSTS)
-        .map_err(|error| format!("sim/tests/costs.jsonl: {error}"))?;
-    synod(
-        "smoke sweep",
-        &[
-            "sweep",
-            "--seeds",
-            SMOKE_SEEDS,
-            "--verify-determinism",
-            "5%",
-            "--track",
-            COSTS,
-        ],
-    )?;
-    synod("regressions", &["sweep", "scenarios/regressions"])?;
-    synod(
-        "negative",
-        &["sweep", "scenarios/negative", "--seeds", "0..200"],
-    )?;
-    step("alone", check_isolation::run)?;
-    step("published", published_bugs::run)?;
-    step("guest", || {
-        harness_template::run(&harness_template::Arguments::default())
-    })?;
-    step("browser", browser::in_ci)?;
-    synod("crash points", &["crash-points"])?;
-    synod(
-        "crash points with snapshots",
-        &["crash-points", "storage/crash-points-snapshots"],
-    )?;
-    let known = synod_sweep::bug_card::bugs("synod");
-    let quarry = QUARRY
-        .into_iter()
-        .filter(|name| known.iter().any(|card| card.name == *name));
-    let hunt = ["hunt", "--until-found", "--runs", "2000"];
-    let hunt: Vec<&str> = hunt.into_iter().chain(quarry).collect();
-    synod("short hunt", &hunt)
+/// The number of steps that run at once. Sweeps and builds use every core, so a second step is only
+/// needed to fill the time in which the first is single-threaded.
+const CONCURRENT_STEPS: usize = 2;
+
+/// The arguments of `ci`.
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Add the long sweeps, the crash points, a release build and the installation checks
+    #[arg(long)]
+    full: bool,
+    /// Skip `cargo test --workspace`, for a caller that runs it itself
+    #[arg(long)]
+    without_tests: bool,
+    /// Skip this step; can be repeated
+    #[arg(long, value_name = "STEP")]
+    skip: Vec<String>,
 }
 
-/// Runs the optimised command.
-fn synod(name: &str, arguments: &[&str]) -> Result<(), String> {
-    let run = ["run", "--quiet", "--release", "--"];
-    let arguments = [&run, arguments, &["--no-progress"]].concat();
-    cargo(name, &arguments)
+/// A named sequence of commands that must all succeed.
+struct Step {
+    name: String,
+    commands: Vec<Command>,
 }
 
-fn cargo(name: &str, arguments: &[&str]) -> Result<(), String> {
-    step(name, || {
-        let status = cargo::command()
-            .args(arguments)
-            .status()
-            .map_err(|error| format!("cargo {}: {error}", arguments.join(" ")))?;
-        if status.success() {
-            Ok(())
-        } else {
-            Err(format!("cargo {}: {status}", arguments.join(" ")))
+impl Step {
+    /// Creates a step that runs `program` with the space-separated `arguments`.
+    fn new(name: &str, program: Command, arguments: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            commands: vec![with_arguments(program, arguments)],
         }
+    }
+
+    /// Runs the step and prints its result, with its log if it failed. Returns whether it passed.
+    fn run(&mut self) -> bool {
+        let log = Path::new(OUT).join(format!("{}.log", self.name));
+        let started = Instant::now();
+        let result = self.run_commands(&log);
+        let (name, seconds) = (&self.name, started.elapsed().as_secs_f64());
+        match &result {
+            Ok(()) => println!("== {name}: ok in {seconds:.1} s"),
+            Err(error) => {
+                let output = fs::read(&log).unwrap_or_default();
+                let output = String::from_utf8_lossy(&output);
+                println!("{output}{error}\n== {name}: FAILED in {seconds:.1} s");
+            }
+        }
+        result.is_ok()
+    }
+
+    fn run_commands(&mut self, log: &Path) -> Result<(), String> {
+        let file = File::create(log).map_err(error_at(log))?;
+        let output = || file.try_clone().map_err(error_at(log));
+        for command in &mut self.commands {
+            command.stdin(Stdio::null());
+            let status = command.stdout(output()?).stderr(output()?).status();
+            let status = status.map_err(|error| format!("cannot start {command:?}: {error}"))?;
+            if !status.success() {
+                return Err(format!("{command:?} failed with {status}"));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn with_arguments(mut command: Command, arguments: &str) -> Command {
+    command.args(arguments.split(' '));
+    command
+}
+
+/// Runs every step, even after a failure, and returns an error that names the failed steps.
+pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+    let build = DevBuild::new()?;
+    let mut concurrent = default_steps(root, &build)?;
+    if arguments.full {
+        concurrent.extend(full_steps(root, &build)?);
+    }
+    // These steps have wall-clock timeouts, so they get the machine to themselves.
+    let mut exclusive = vec![
+        Step::new("tests", cargo::command(), "test --workspace"),
+        Step::new("browser", Command::new(&build.xtask_sim), "browser"),
+    ];
+
+    let all = concurrent.iter().chain(&exclusive);
+    let names: Vec<&str> = all.map(|step| step.name.as_str()).collect();
+    let mut skipped: Vec<&str> = arguments.skip.iter().map(String::as_str).collect();
+    if let Some(unknown) = skipped.iter().find(|name| !names.contains(name)) {
+        let names = names.join(", ");
+        return Err(format!("unknown step `{unknown}`; the steps are {names}"));
+    }
+    skipped.extend(arguments.without_tests.then_some("tests"));
+    for steps in [&mut concurrent, &mut exclusive] {
+        steps.retain(|step| !skipped.contains(&step.name.as_str()));
+    }
+
+    fs::create_dir_all(OUT).map_err(error_at(Path::new(OUT)))?;
+    fs::copy(COMMITTED_COSTS, COSTS).map_err(error_at(Path::new(COMMITTED_COSTS)))?;
+    let mut failed = run_steps(concurrent, CONCURRENT_STEPS);
+    failed.extend(run_steps(exclusive, 1));
+    if failed.is_empty() {
+        Ok(())
+    } else {
+        Err(format!("failed: {}; logs are in {OUT}", failed.join(", ")))
+    }
+}
+
+/// Starts `steps` in order on `threads` threads, and returns the names of those that failed.
+fn run_steps(steps: Vec<Step>, threads: usize) -> Vec<String> {
+    let queue = Mutex::new(steps.into_iter());
+    let next = || {
+        queue
+            .lock()
+            .expect("no thread panics under the lock")
+            .next()
+    };
+    let work = || -> Vec<String> {
+        let steps = std::iter::from_fn(next);
+        steps
+            .filter_map(|mut step| (!step.run()).then_some(step.name))
+            .collect()
+    };
+    thread::scope(|scope| {
+        let workers: Vec<_> = (0..threads).map(|_| scope.spawn(work)).collect();
+        workers
+            .into_iter()
+            .flat_map(|worker| {
+                worker
+                    .join()
+                    .expect("steps report errors without panicking")
+            })
+            .collect()
     })
 }
 
-fn step(name: &str, action: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
-    println!("== {name}");
-    let began = Instant::now();
-    let done = action();
-    println!(
-        "== {name}: {} in {:.1} s",
-        if done.is_ok() { "ok" } else { "FAILED" },
-        began.elapsed().as_secs_f64()
-    );
-    done
+fn default_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
+    let xtask_sim = |name| Step::new(name, Command::new(&build.xtask_sim), name);
+    let clippy = "clippy --quiet --workspace --all-targets -- --deny warnings";
+    let hunt = format!("hunt --no-progress --until-found --runs 2000 {HUNTED_BUGS}");
+    Ok(vec![
+        rustfmt_step(root)?,
+        Step::new("tidy", Command::new(&build.xtask), "tidy"),
+        Step::new("clippy", cargo::command(), clippy),
+        // No test or example uses these seeds.
+        synod_step(
+            build,
+            "smoke-sweep",
+            "sweep --seeds 301000..301200 --verify-determinism 5%",
+        ),
+        xtask_sim("check-isolation"),
+        xtask_sim("published-bugs"),
+        Step::new("hunt", Command::new(&build.synod), &hunt),
+        synod_step(build, "negative", "sweep scenarios/negative --seeds 0..200"),
+        synod_step(build, "regressions", "sweep scenarios/regressions"),
+    ])
+}
+
+fn full_steps(root: &Path, build: &DevBuild) -> Result<Vec<Step>, String> {
+    let xtask = |name| Step::new(name, Command::new(&build.xtask), name);
+    // Costs are compared only between sweeps of the same seeds.
+    let costs = format!("sweep --seeds 300000..301000 --verify-determinism 5% --track {COSTS}");
+    let mut steps = vec![
+        synod_step(build, "cost-sweep", &costs),
+        synod_step(build, "crash-points", "crash-points"),
+        synod_step(
+            build,
+            "crash-points-snapshots",
+            "crash-points storage/crash-points-snapshots",
+        ),
+        xtask("compare-profiles"),
+        xtask("harness-template"),
+        xtask("check-install"),
+    ];
+    for package in standalone_packages(root)? {
+        let name = package.file_name().unwrap_or_default().to_string_lossy();
+        let mut cargo = cargo::command();
+        cargo
+            .current_dir(&package)
+            .env("CARGO_TARGET_DIR", root.join("target/subjects"));
+        let clippy = "clippy --quiet --all-targets -- --deny clippy::unwrap_used";
+        steps.push(Step::new(&format!("clippy-{name}"), cargo, clippy));
+    }
+    Ok(steps)
+}
+
+/// Returns a step that runs `synod` with an output folder of its own.
+fn synod_step(build: &DevBuild, name: &str, arguments: &str) -> Step {
+    let arguments = format!("{arguments} --no-progress --out {OUT}/{name}");
+    Step::new(name, Command::new(&build.synod), &arguments)
+}
+
+/// Returns a step that checks the workspace, the standalone packages and the harness template.
+fn rustfmt_step(root: &Path) -> Result<Step, String> {
+    let mut step = Step::new("rustfmt", cargo::command(), "fmt --all --check");
+    for package in standalone_packages(root)? {
+        let mut cargo = with_arguments(cargo::command(), "fmt --check");
+        cargo.current_dir(package);
+        step.commands.push(cargo);
+    }
+    let mut rustfmt = with_arguments(Command::new("rustfmt"), "--check --edition 2024");
+    rustfmt.args(files_below(&root.join("sim/cli/template"), "rs")?);
+    step.commands.push(rustfmt);
+    Ok(step)
+}
+
+/// Returns the folders of the packages that the workspace excludes.
+fn standalone_packages(root: &Path) -> Result<Vec<PathBuf>, String> {
+    let adapters = subjects::package_names(root)?.into_iter();
+    let adapters = adapters.map(|name| root.join(subjects::FOLDER).join(name));
+    Ok(adapters.chain([root.join("sim/fuzz")]).collect())
 }

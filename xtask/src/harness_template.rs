@@ -1,130 +1,107 @@
-//! `guest`: a package outside of this workspace, as `synod new-harness` makes it, is built, tested and
-//! swept, and finds the bug that is planted in it. A copy of `abd` in it makes the runs of the one that is
-//! built in, and with `--speed` shows what the way from outside costs.
+//! `harness-template`: creates a package with `synod new-harness`, then builds, tests and sweeps it
+//! as a user would. The package must detect the bug that is injected in the template.
+//!
+//! The package's engine is then replaced with a copy of the built-in `abd` adapter, which must give
+//! the same digests as the original. This shows that the public API is enough to write an adapter.
 
-use std::ffi::OsString;
-use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use synod_reports::summary::Summary;
+use crate::cargo::{self, DevBuild};
+use crate::process;
+use crate::workspace::{read, remove_folder, write};
 
-use crate::cargo;
+const PACKAGE_NAME: &str = "guest";
 
-const NAME: &str = "guest";
+/// The injected bug of the template's engine.
 const BUG: &str = "answers-before-saving";
-/// Its runs are few and short, and optimising the simulator once more for them takes minutes.
-const SOON_BUILT: [&str; 2] = ["--config", "profile.release.package.synod-sim.opt-level=0"];
 
-/// What `cargo xtask guest` takes.
-#[derive(clap::Args, Default)]
+/// The arguments of `harness-template`.
+#[derive(clap::Args)]
 pub struct Arguments {
-    /// Optimise it all, which takes minutes, and say how fast `abd` is there beside the one that is built in
+    /// Also compare the speed of the copy of `abd` with that of the built-in adapter
     #[arg(long)]
     speed: bool,
 }
 
-/// Makes the package under `target/`, and tries it.
-///
-/// # Errors
-/// The step that failed.
-pub fn run(arguments: &Arguments) -> Result<(), String> {
-    let folder = Path::new("target").join("guest").join(NAME);
-    if folder.exists() {
-        fs::remove_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    }
-    let words = ["synod", "new-harness", NAME, "-o"].map(OsString::from);
-    let made = synod_cli::main(words.into_iter().chain([folder.clone().into()]));
-    expect("synod new-harness", Some(i32::from(made)), 0)?;
-    // What others wrote is built here already, and nothing new is fetched.
-    fs::copy("Cargo.lock", folder.join("Cargo.lock"))
-        .map_err(|error| format!("cannot copy Cargo.lock: {error}"))?;
-    let package = Package {
-        folder: &folder,
-        options: if arguments.speed { &[] } else { &SOON_BUILT },
-    };
-    for (verb, words, status) in [
-        ("test", "", 0),
-        ("run", "sweep --seeds 0..200", 0),
-        ("run", "scenario check", 0),
-        ("run", "bugs show BUG", 0),
-        ("run", "sweep --seeds 0..40 --bug BUG", 1),
-        ("run", "hunt --runs 40", 0),
+/// Creates the package under `target/`, and returns an error for the first step that fails.
+pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+    let package = Package::create(root)?;
+    process::stdout(&mut package.cargo("test"))?;
+    for (line, status) in [
+        ("sweep --seeds 0..200", 0),
+        ("scenario check", 0),
+        (&format!("bugs show {BUG}"), 0),
+        (&format!("sweep --seeds 0..40 --bug {BUG}"), 1),
+        ("hunt --runs 40", 0),
     ] {
-        package.cargo(verb, &words.replace("BUG", BUG), status)?;
+        process::stdout_with_status(package.cargo("run").args(line.split(' ')), status)?;
     }
-    package.become_abd()?;
+    package.replace_engine_with_abd(root)?;
     if !arguments.speed {
-        return package.inside_and_outside(2).map(drop);
+        return package.compare_with_built_in(2).map(drop);
     }
-    let pairs = (0..5).map(|_| package.inside_and_outside(200));
-    for [inside, outside] in pairs.collect::<Result<Vec<_>, _>>()? {
-        let ratio = outside / inside;
-        println!("abd: {inside:.2} s of CPU inside, {outside:.2} s outside: {ratio:.2} times");
+    for _ in 0..5 {
+        let [built_in, copy] = package.compare_with_built_in(200)?;
+        let ratio = copy / built_in;
+        println!("abd: built-in {built_in:.2} CPU s, copy {copy:.2} CPU s, ratio {ratio:.2}");
     }
     Ok(())
 }
 
-struct Package<'a> {
-    folder: &'a Path,
-    /// Of cargo.
-    options: &'a [&'a str],
+/// The generated package.
+struct Package {
+    folder: PathBuf,
+    /// Cargo's target folder, which outlives the package so that a second run is quick.
+    build: PathBuf,
 }
 
-impl Package<'_> {
-    /// Has cargo test or run it, which has to end with this status. What it printed.
-    fn cargo(&self, verb: &str, words: &str, status: i32) -> Result<Vec<u8>, String> {
-        let what = format!("cargo {verb} {words}");
-        let done = cargo::command()
-            .args([verb, "--release", "--quiet", "--offline"])
-            .args(self.options)
-            .arg("--")
-            .args(words.split_whitespace())
-            .current_dir(self.folder)
-            .env("CARGO_TARGET_DIR", "../..")
-            .output()
-            .map_err(|error| format!("{what}: {error}"))?;
-        expect(&what, done.status.code(), status)
-            .map_err(|message| format!("{message}\n{}", String::from_utf8_lossy(&done.stderr)))?;
-        Ok(done.stdout)
+impl Package {
+    fn create(root: &Path) -> Result<Self, String> {
+        let parent = root.join("target/harness-template");
+        let (folder, build) = (parent.join(PACKAGE_NAME), parent.join("build"));
+        remove_folder(&folder)?;
+        let mut synod = Command::new(DevBuild::new()?.synod);
+        process::stdout(synod.args(["new-harness", PACKAGE_NAME, "-o"]).arg(&folder))?;
+        // The workspace's dependency versions are downloaded already, so the build can be offline.
+        write(&folder.join("Cargo.lock"), read(&root.join("Cargo.lock"))?)?;
+        Ok(Self { folder, build })
     }
 
-    /// From now on its engine is `abd`, as an outsider would have to write it, and its scenarios are the library's.
-    fn become_abd(&self) -> Result<(), String> {
-        let failed = |error| format!("cannot make abd a guest: {error}");
-        let source = fs::read_to_string("sim/builtin/src/abd.rs")
-            .map_err(failed)?
+    /// Returns `cargo test` or `cargo run` for the package. Further arguments go to its program.
+    fn cargo(&self, subcommand: &str) -> Command {
+        let mut cargo = cargo::command();
+        cargo
+            .args([subcommand, "--release", "--quiet", "--offline", "--"])
+            .current_dir(&self.folder)
+            .env("CARGO_TARGET_DIR", &self.build);
+        cargo
+    }
+
+    /// Replaces the engine with `abd`, written against the public paths of `synod_sim`. Removes the
+    /// package's scenarios, so that it uses the built-in ones.
+    fn replace_engine_with_abd(&self, root: &Path) -> Result<(), String> {
+        let source = read(&root.join("sim/builtin/src/abd.rs"))?
             .replace("synod_adapter::", "synod_sim::adapter::")
             .replace("synod_linearizability::", "synod_sim::linearizability::")
             .replace("synod_port::files", "synod_sim::prelude")
             .replace("\"abd\"", "\"abd-outside\"");
         let main = source + "synod_sim::main!(&Abd);\n";
-        fs::write(self.folder.join("src/main.rs"), main).map_err(failed)?;
-        fs::remove_dir_all(self.folder.join("scenarios")).map_err(failed)
+        write(&self.folder.join("src/main.rs"), main)?;
+        remove_folder(&self.folder.join("scenarios"))
     }
 
-    /// The CPU seconds of so many seeds, with the `abd` that is built in and with its copy.
-    fn inside_and_outside(&self, seeds: u64) -> Result<[f64; 2], String> {
-        let swept = |subject: &str| {
-            let words = "sweep safety/weather-3 --jobs 1 --format json";
-            let words = format!("{words} --seeds 0..{seeds} --subject {subject}");
-            let summary = serde_json::from_slice::<Summary>(&self.cargo("run", &words, 0)?);
-            summary.map_err(|error| format!("{words}: {error}"))
+    /// Sweeps `seeds` seeds with the built-in `abd` and with its copy, and returns the CPU seconds
+    /// of each. Returns an error if their digests differ.
+    fn compare_with_built_in(&self, seeds: u64) -> Result<[f64; 2], String> {
+        let sweep = |subject: &str| {
+            let options = format!("safety/weather-3 -j 1 --seeds 0..{seeds} --subject {subject}");
+            process::sweep(&mut self.cargo("run"), &options)
         };
-        let [inside, outside] = [swept("abd")?, swept("abd-outside")?];
-        if inside.digest != outside.digest {
-            return Err("abd makes other runs as a guest".to_owned());
+        let [built_in, copy] = [sweep("abd")?, sweep("abd-outside")?];
+        if built_in.digest != copy.digest {
+            return Err("the copy of abd has other digests than the built-in adapter".to_owned());
         }
-        Ok([inside.cpu_seconds, outside.cpu_seconds])
+        Ok([built_in.cpu_seconds, copy.cpu_seconds])
     }
-}
-
-fn expect(what: &str, status: Option<i32>, wanted: i32) -> Result<(), String> {
-    if status == Some(wanted) {
-        return Ok(());
-    }
-    let ended = status.map_or_else(
-        || "a signal".to_owned(),
-        |status| format!("status {status}"),
-    );
-    Err(format!("{what} ended with {ended}, and not with {wanted}"))
 }

@@ -1,10 +1,9 @@
-//! `mutants`: small changes of the engine that nobody planted, each judged by a short sweep alone, or
-//! by the engine's own tests alone.
+//! `mutants`: mutation testing of the engine. Each mutant is a small change to the engine's source,
+//! which a short sweep or the engine's own tests should detect ("kill").
 //!
-//! A sample is drawn once and committed (`xtask/mutants/list.toml`), and so is what became of each
-//! mutant (`sweep.tsv`, `tests.tsv`) and why those that survived did (`survivors.toml`). A run goes on where the
-//! last one ended. It is a chore for a night, and no part of `cargo xtask ci`; that the list still
-//! fits the code is a test.
+//! The sample and its results depend on the exact source text, so they are kept in `target/mutants`
+//! and are not committed. A run resumes where the last one stopped. The whole sample takes about
+//! half an hour of CPU time and is not part of CI.
 
 use std::path::{Path, PathBuf};
 
@@ -13,150 +12,117 @@ use clap::Args;
 mod list;
 mod results;
 mod runner;
+mod rust_source;
 mod sample;
 mod schemata;
+mod survivors;
 mod test_only_code;
 mod trial;
 
-use list::{LIST, List, Mutant};
-use results::{Judge, Outcome, Results};
-use runner::Workshop;
+use list::{List, Mutant};
+use results::{Detector, Outcome, Results};
+use runner::Runner;
+use survivors::Survivors;
 use trial::{SHORT_SEEDS, Trial};
 
-/// What to do with the mutants.
+/// The folder for the sample, the results and the builds.
+const OUT: &str = "target/mutants";
+
+/// The arguments of `mutants`.
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask mutants                  judge those that were not yet, by 600 seeds each
-  cargo xtask mutants --long           those that survived, by 3,000 seeds more
-  cargo xtask mutants --by tests       by the engine's own tests
-  cargo xtask mutants --file xtask/mutants/blind.toml    model-written bugs
-  cargo xtask mutants --id 0a1b2c3d    this one again, after a change that should see it
-  cargo xtask mutants --summary        what became of all; exit 1 when one of 20 is unexplained
-  cargo xtask mutants --list           draw the sample anew (needs cargo-mutants)")]
+  cargo xtask mutants --list           draw the sample (needs cargo-mutants)
+  cargo xtask mutants                  sweep 600 seeds for each mutant that has no result yet
+  cargo xtask mutants --long           sweep 3,000 more seeds for each survivor
+  cargo xtask mutants --by tests       run the engine's own tests instead of a sweep
+  cargo xtask mutants --id 0a1b2c3d    try one mutant again, after adding a check for it
+  cargo xtask mutants --summary        print the results
+  cargo xtask mutants --file xtask/mutants/blind.toml    try the model-written bugs
+
+Exits with 1 if more than 5% of the sample survive without a reason in \
+xtask/mutants/survivors.toml, or if a mutant does not apply to the current source.")]
 pub struct Arguments {
-    /// Draw the sample
-    #[arg(long, conflicts_with_all = ["summary", "long", "id", "most"])]
+    /// Draw the sample from the current source, and discard results of other sources
+    #[arg(long, conflicts_with_all = ["summary", "long", "id", "limit"])]
     list: bool,
-    /// Print what became of all
-    #[arg(long, conflicts_with_all = ["long", "id", "most"])]
+    /// Print the results without running anything
+    #[arg(long, conflicts_with_all = ["long", "id", "limit"])]
     summary: bool,
-    /// Who judges
-    #[arg(long, value_enum, value_name = "JUDGE", default_value_t)]
-    by: Judge,
-    /// A longer sweep of those that survived the short one
+    /// The kind of test that should detect the mutants
+    #[arg(long, value_enum, value_name = "DETECTOR", default_value_t)]
+    by: Detector,
+    /// Run a longer sweep for the mutants that survived the short one
     #[arg(long)]
     long: bool,
-    /// Judge all of this list, and keep no results
+    /// Try the mutants in this file instead of the sample, and store no results
     #[arg(long, value_name = "PATH", conflicts_with_all = ["list", "summary", "long", "id"])]
     file: Option<PathBuf>,
-    /// Judge these, whether or not they were judged before
+    /// Try this mutant even if it has a result or the engine has changed; can be repeated
     #[arg(long, value_name = "ID")]
     id: Vec<String>,
-    /// Judge so many at most
-    #[arg(long, value_name = "N", default_value_t = usize::MAX, hide_default_value = true)]
-    most: usize,
+    /// Try at most this many mutants
+    #[arg(long, alias = "most", value_name = "N")]
+    limit: Option<usize>,
 }
 
-/// Runs the chore.
-///
-/// # Errors
-/// When something cannot be read, built or written, or too many survive unexplained.
+impl Arguments {
+    fn selects(&self, mutant: &Mutant, results: &Results) -> bool {
+        if !self.id.is_empty() {
+            return self.id.contains(&mutant.id);
+        }
+        match results.outcomes.get(&mutant.id) {
+            None => !self.long,
+            Some(Outcome::Survived(seeds)) => self.long && *seeds <= SHORT_SEEDS,
+            Some(_) => false,
+        }
+    }
+}
+
+/// Runs the command.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+    let survivors = Survivors::read(root)?;
     if arguments.list {
-        return sample::draw(root);
+        return sample::draw(root, &survivors);
     }
-    let (by, long) = (arguments.by, arguments.long);
-    if long && by == Judge::Tests {
-        return Err("the engine's own tests have no longer form".to_owned());
+    if arguments.long && arguments.by == Detector::Tests {
+        return Err("--long applies only to sweeps, not to --by tests".to_owned());
     }
-    let file = arguments.file.clone().unwrap_or(root.join(LIST));
-    let list = List::read(&file)?;
-    let mut results = match arguments.file {
-        Some(_) => Results::unkept(),
-        None => Results::read(root, by)?,
+    let (list, mut results) = match &arguments.file {
+        Some(file) => (List::read(file)?, Results::default()),
+        None => (sample::read(root)?, Results::read(root, arguments.by)?),
     };
-    if !arguments.summary {
-        let wanted = |one: &&Mutant| {
-            if !arguments.id.is_empty() {
-                return arguments.id.contains(&one.id);
-            }
-            match results.outcomes.get(&one.id) {
-                None => !long,
-                Some(Outcome::Survived(seeds)) => long && *seeds <= SHORT_SEEDS,
-                Some(_) => false,
-            }
-        };
-        let chosen: Vec<_> = list
-            .mutant
-            .iter()
-            .filter(wanted)
-            .take(arguments.most)
-            .collect();
-        let trial = Trial::of(by, long);
-        Workshop::open(root, &list)?.judge(&chosen, &trial, &mut results)?;
-    }
-    let told = results::summary(&list, &results, &results::survivors(root)?);
-    // Of a list of one's own it is the answer, and no failure, that some survive.
-    if arguments.file.is_some() {
-        return Ok(());
-    }
-    told
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::fs;
-
-    #[test]
-    fn most_of_each_list_still_fits_the_code() {
-        let root = crate::root();
-        for file in [LIST, "xtask/mutants/blind.toml"] {
-            let list = List::read(&root.join(file)).expect("it is committed");
-            let stale = |one: &&Mutant| {
-                let text = fs::read_to_string(root.join(&one.file)).unwrap_or_default();
-                one.applied(&text).is_none_or(|changed| changed == text)
-            };
-            let stale: Vec<_> = list
-                .mutant
-                .iter()
-                .filter(stale)
-                .map(|one| &one.id)
-                .collect();
-            println!("out of date in {file}: {stale:?}");
-            assert!(
-                stale.len() * 10 <= list.mutant.len(),
-                "{file} is to be made anew: {} of {} are out of date",
-                stale.len(),
-                list.mutant.len()
-            );
+    if arguments.file.is_none() && !sample::is_current(root, &list)? {
+        let message = "the engine has changed since the sample was drawn; run `cargo xtask mutants \
+                       --list`";
+        if arguments.id.is_empty() {
+            return Err(message.to_owned());
         }
+        eprintln!("warning: {message}");
+    }
+    let (current, stale): (Vec<_>, Vec<_>) =
+        list.mutants.iter().partition(|mutant| mutant.applies(root));
+    let selected: Vec<&Mutant> = current
+        .into_iter()
+        .filter(|mutant| arguments.selects(mutant, &results))
+        .take(arguments.limit.unwrap_or(usize::MAX))
+        .collect();
+    if !arguments.summary && !selected.is_empty() {
+        let trial = Trial::new(arguments.by, arguments.long);
+        Runner::new(root, &selected)?.run(&trial, &mut results)?;
     }
 
-    #[test]
-    fn each_survivor_is_explained_and_nothing_else_is() {
-        let root = crate::root();
-        let survivors = results::survivors(&root).expect("they are committed");
-        let judges = [Judge::Sweep, Judge::Tests]
-            .map(|judge| Results::read(&root, judge).expect("they are committed"));
-        for results in &judges {
-            let open = results::unexplained(results, &survivors);
-            assert!(
-                open.len() * 20 <= results.outcomes.len(),
-                "not explained: {open:?}"
-            );
-        }
-        for one in &survivors {
-            let survived =
-                |by: &Results| matches!(by.outcomes.get(&one.id), Some(Outcome::Survived(_)));
-            assert!(
-                judges.iter().any(survived),
-                "{} is explained ({:?}), and did not survive",
-                one.id,
-                one.class
-            );
-            assert!(!one.why.trim().is_empty(), "{}", one.id);
-        }
+    let counts = results.print_summary(&list, &survivors);
+    if !stale.is_empty() {
+        let ids: Vec<&str> = stale.iter().map(|mutant| mutant.id.as_str()).collect();
+        let (count, total, ids) = (ids.len(), list.mutants.len(), ids.join(" "));
+        return Err(format!(
+            "{count} of {total} mutants do not apply to the current source: {ids}"
+        ));
     }
+    // Survivors of a user's list are the result that was asked for, not a failure.
+    if arguments.file.is_none() && counts.unexplained * 20 > counts.tried {
+        return Err("more than 5% of the mutants survived without a known reason".to_owned());
+    }
+    Ok(())
 }

@@ -1,19 +1,22 @@
-//! `dist`: what is measured and handed out. It is built twice: first so that it counts what it does,
-//! and, after it has done a little of everything that `bench` measures, once more so that what runs
-//! often is laid out and inlined for that (profile-guided optimisation).
+//! `dist`: builds `synod` with profile-guided optimisation, for distribution and for `bench`.
+//!
+//! An instrumented build first runs a short version of every benchmark. The second build uses the
+//! resulting profile to inline and lay out the code that runs most often.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::SystemTime;
 
-use crate::cargo;
+use crate::process::stdout;
+use crate::{cargo, workspace};
 
-/// Where both builds are, within cargo's folder for builds.
+/// The folder of both builds, inside `target/`.
 const FOLDER: &str = "guided";
 
-/// An event runs through more code than the processor's cache holds. So what follows each other lies side by side
-/// (Newell and Pupyrev, "Improved basic block reordering", 2020), and what hardly ever runs lies elsewhere.
-const LAYOUT: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+/// Compiler flags for code layout. One simulated event runs more code than the instruction cache
+/// holds, so these flags place blocks that run in sequence side by side (Newell and Pupyrev,
+/// "Improved basic block reordering", 2020) and move cold blocks elsewhere.
+const LAYOUT_FLAGS: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
     &[
         "-Cllvm-args=-enable-ext-tsp-block-placement",
         "-Cllvm-args=-enable-split-machine-functions",
@@ -23,71 +26,67 @@ const LAYOUT: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x86_64")
     &[]
 };
 
-/// Builds the `synod` command and these chores, and says where they are.
+/// Builds `synod` and `xtask-sim` with profile-guided optimisation, and returns their folder.
 ///
 /// # Errors
-/// When a build or what it is to learn from fails, or the toolchain has no `llvm-profdata`.
+/// A build or the training run failed, or the toolchain has no `llvm-profdata`.
 pub fn build() -> Result<PathBuf, String> {
-    let merge = profdata()?;
-    let folder = std::path::absolute("target")
-        .map_err(|error| error.to_string())?
-        .join(FOLDER);
+    let profdata = find_llvm_profdata()?;
+    let folder = workspace::root().join("target").join(FOLDER);
     let (counts, profile) = (folder.join("counts"), folder.join("profile"));
-    eprintln!("building what counts");
+    eprintln!("building the instrumented program");
     let generate = format!("-Cprofile-generate={}", counts.display());
-    let program = compile(&folder.join("counting"), &["xtask"], &[&generate])?.join("xtask");
-    // What has not changed since has nothing new to tell, and the last build is as good as another.
-    if modified(&profile) < modified(&program) {
-        if counts.exists() {
-            std::fs::remove_dir_all(&counts)
-                .map_err(|error| format!("{}: {error}", counts.display()))?;
-        }
-        eprintln!("letting it do a little of everything");
-        said(Command::new(program).args(["bench", "--rehearse"]))?;
-        let merged = ["merge", "--output"];
-        said(Command::new(merge).args(merged).args([&profile, &counts]))?;
+    let instrumented = compile(&folder.join("instrumented"), &["xtask-sim"], &[&generate])?;
+    let instrumented = instrumented.join("xtask-sim");
+    // A profile that is newer than the instrumented program is still valid.
+    if modified(&profile) < modified(&instrumented) {
+        workspace::remove_folder(&counts)?;
+        eprintln!("running the training workload");
+        stdout(Command::new(instrumented).args(["bench", "--train"]))?;
+        let merge = ["merge", "--output"];
+        stdout(Command::new(profdata).args(merge).args([&profile, &counts]))?;
     }
-    eprintln!("building what is fast");
-    let guided = format!("-Cprofile-use={}", profile.display());
-    let flags = [&[guided.as_str()], LAYOUT].concat();
-    compile(&folder, &["synod", "xtask"], &flags)
+    eprintln!("building the optimised programs");
+    let use_profile = format!("-Cprofile-use={}", profile.display());
+    let flags = [&[use_profile.as_str()], LAYOUT_FLAGS].concat();
+    compile(&folder, &["synod", "xtask-sim"], &flags)
 }
 
-/// Whether this program was built here.
+/// Returns whether the running program was built by [`build`].
 ///
 /// # Errors
-/// When it does not know where it is.
-pub fn built_this() -> Result<bool, String> {
+/// The program's path is unknown.
+pub fn is_running_pgo_build() -> Result<bool, String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     Ok(program.components().any(|part| part.as_os_str() == FOLDER))
 }
 
-/// Builds these programs into this folder, with flags for the compiler. A target is named, since flags are
-/// for build scripts and macros too where none is.
-fn compile(into: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf, String> {
-    let host = said(Command::new("rustc").args(["--print", "host-tuple"]))?;
-    said(
+/// Builds `programs` with these compiler flags and returns their folder. Passes `--target`, because
+/// without it cargo also applies the flags to build scripts and macros.
+fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf, String> {
+    let host = stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
+    stdout(
         cargo::command()
             .args(["build", "--quiet", "--release", "--target", &host])
-            .args(["--package", "synod-sim", "--package", "xtask"])
+            .args(["--package", "synod-sim", "--package", "xtask-sim"])
             .args(programs.iter().flat_map(|program| ["--bin", program]))
             .arg("--target-dir")
-            .arg(into)
+            .arg(target_dir)
             .env("CARGO_INCREMENTAL", "0")
             .env("CARGO_PROFILE_RELEASE_LTO", "fat")
             .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "1")
             .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")),
     )?;
-    Ok(into.join(host).join("release"))
+    Ok(target_dir.join(host).join("release"))
 }
 
-/// The tool that makes a profile of counts: only the one of the compiler's own version reads them.
-/// `LLVM_PROFDATA` names it where the toolchain has none.
-fn profdata() -> Result<PathBuf, String> {
-    if let Some(named) = std::env::var_os("LLVM_PROFDATA") {
-        return Ok(named.into());
+/// Returns the path of the tool that merges raw counts into a profile: `LLVM_PROFDATA` if set, or
+/// else the toolchain's own. The tool must come from the same LLVM version as the compiler.
+fn find_llvm_profdata() -> Result<PathBuf, String> {
+    if let Some(path) = std::env::var_os("LLVM_PROFDATA") {
+        return Ok(path.into());
     }
-    let library = said(Command::new("rustc").args(["--print", "target-libdir"]))?;
+    let library = stdout(Command::new("rustc").args(["--print", "target-libdir"]))?;
     let tool = Path::new(&library)
         .with_file_name("bin")
         .join("llvm-profdata");
@@ -95,28 +94,16 @@ fn profdata() -> Result<PathBuf, String> {
         Ok(tool)
     } else {
         Err(format!(
-            "there is no {}; `rustup component add llvm-tools` installs it, or LLVM_PROFDATA names \
-             one of the LLVM that `rustc -vV` shows",
+            "{} does not exist; run `rustup component add llvm-tools`, or set LLVM_PROFDATA to the \
+             tool of the LLVM version that `rustc -vV` shows",
             tool.display()
         ))
     }
 }
 
-/// When a file was written; nothing where there is none, which is before all else.
+/// Returns the modification time of `file`. A missing file gives `None`, which sorts first.
 fn modified(file: &Path) -> Option<SystemTime> {
     std::fs::metadata(file)
         .and_then(|file| file.modified())
         .ok()
-}
-
-/// What it said on standard output.
-fn said(command: &mut Command) -> Result<String, String> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    match command.stderr(Stdio::inherit()).output() {
-        Ok(done) if done.status.success() => {
-            Ok(String::from_utf8_lossy(&done.stdout).trim().to_owned())
-        }
-        Ok(done) => Err(format!("{program}: {}", done.status)),
-        Err(error) => Err(format!("{program}: {error}")),
-    }
 }

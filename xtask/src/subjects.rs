@@ -1,5 +1,5 @@
-//! `subjects`: the adapters of released engines are built and swept, and a table says what came of each and
-//! how fast it was. Or the reproducers that they keep are replayed, and it says which still fail as they did.
+//! `subjects`: builds and sweeps the adapters of third-party engines, and prints their results and
+//! speed. With `--found`, replays their stored reproducers and prints which still fail.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -13,48 +13,47 @@ use synod_reports::{table, text};
 
 use crate::cargo;
 
-/// Where their packages are.
-const PLACE: &str = "sim/subjects";
+/// The folder of the adapter packages.
+pub(crate) const FOLDER: &str = "sim/subjects";
 
-/// Where each keeps its reproducers.
+/// The folder, inside each package, of the reproducers of the bugs that were found in its engine.
 const FOUND: &str = "found";
 
-/// Which, and how far.
+/// The arguments of `subjects`.
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask subjects                                  300 seeds of the mix each
-  cargo xtask subjects raft --seeds 0..200000           a night of one
-  cargo xtask subjects omnipaxos -- --beyond-contract   with links that do what it relies on them not to do
-  cargo xtask subjects --found                          whether what was found in them still fails
+  cargo xtask subjects                                  300 seeds of the default suite for each
+  cargo xtask subjects raft --seeds 0..200000           an overnight sweep of one adapter
+  cargo xtask subjects omnipaxos -- --beyond-contract   with faults outside its fault model
+  cargo xtask subjects --found                          check that the known bugs still reproduce
 
-The packages are no part of the workspace: the first build of each takes minutes. All that a sweep leaves \
-                        is in target/synod/latest of the package.")]
-pub struct Arguments {
-    /// Folders of sim/subjects [default: all]
+The packages are outside the workspace, so the first build of each takes minutes. The results of a \
+sweep are in target/synod/latest inside the package.")]
+pub(crate) struct Arguments {
+    /// Folders in sim/subjects [default: all]
     #[arg(value_name = "SUBJECT")]
     subjects: Vec<String>,
-    /// Seeds of the mix
+    /// The seeds of the default suite
     #[arg(long, default_value = "0..300")]
     seeds: String,
-    /// Replay the reproducers that are kept in the folder found/ of each, and sweep nothing
+    /// Replay the reproducers in each package's found/ folder instead of sweeping
     #[arg(long, conflicts_with = "seeds")]
     found: bool,
-    /// Other options of `sweep`, or of `replay`
+    /// Further options for `sweep` or `replay`
     #[arg(last = true, value_name = "OPTION")]
     options: Vec<String>,
 }
 
-/// Sweeps them, or replays what was found in them, and prints the table.
-///
-/// # Errors
-/// When there is no such package, or its sweep does not come to an end. What it finds is no error.
-pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
-    let all = all(root)?;
+/// Runs the command. A failure that a sweep finds is a result, not an error.
+pub(crate) fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+    let all = package_names(root)?;
     let unknown = arguments.subjects.iter().find(|name| !all.contains(name));
     if let Some(name) = unknown {
         let all = all.join(", ");
-        return Err(format!("no package `{name}` in {PLACE}; there are {all}"));
+        return Err(format!(
+            "no package `{name}` in {FOLDER}; the packages are {all}"
+        ));
     }
     let chosen = if arguments.subjects.is_empty() {
         &all
@@ -64,26 +63,27 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     if arguments.found {
         let rows = chosen
             .iter()
-            .map(|name| replayed(root, name, &arguments.options));
+            .map(|name| replay_reproducers(root, name, &arguments.options));
         let rows = rows.collect::<Result<Vec<_>, _>>()?.concat();
-        let heading = ["subject", "reproducer", "failed", "and now"];
+        let heading = ["subject", "reproducer", "recorded check", "result now"];
         print!("{}", table::plain(&heading, &rows));
         return Ok(());
     }
     let rows = chosen
         .iter()
         .map(|name| {
-            let summary = swept(root, name, &arguments.seeds, &arguments.options)?;
+            let summary = sweep(root, name, &arguments.seeds, &arguments.options)?;
             Ok(row(name, &summary))
         })
         .collect::<Result<Vec<_>, String>>()?;
-    let heading = ["subject", "seeds", "CPU", "a CPU minute", "result"];
+    let heading = ["subject", "seeds", "CPU", "seeds per CPU minute", "result"];
     print!("{}", table::plain(&heading, &rows));
     Ok(())
 }
 
-fn all(root: &Path) -> Result<Vec<String>, String> {
-    let entries = fs::read_dir(root.join(PLACE)).map_err(|error| format!("{PLACE}: {error}"))?;
+/// Returns the sorted folder names of the adapter packages.
+pub(crate) fn package_names(root: &Path) -> Result<Vec<String>, String> {
+    let entries = fs::read_dir(root.join(FOLDER)).map_err(|error| format!("{FOLDER}: {error}"))?;
     let mut names: Vec<String> = entries
         .filter_map(Result::ok)
         .filter(|entry| entry.path().join("Cargo.toml").is_file())
@@ -93,20 +93,20 @@ fn all(root: &Path) -> Result<Vec<String>, String> {
     Ok(names)
 }
 
-/// The simulator's command of a package.
+/// Returns a command that builds and runs the simulator of the package `name`.
 fn command(root: &Path, name: &str) -> Command {
     let mut command = cargo::command();
     command
         .args(["run", "--release", "--quiet", "--"])
-        .current_dir(root.join(PLACE).join(name))
-        // What they have in common is built once.
+        .current_dir(root.join(FOLDER).join(name))
+        // With a shared target folder, common dependencies are built once.
         .env("CARGO_TARGET_DIR", root.join("target").join("subjects"));
     command
 }
 
-/// The reproducers of a package, by their names there.
-fn kept(root: &Path, name: &str) -> Result<Vec<String>, String> {
-    let folder = root.join(PLACE).join(name).join(FOUND);
+/// Returns the sorted file names of a package's reproducers.
+fn reproducers(root: &Path, name: &str) -> Result<Vec<String>, String> {
+    let folder = root.join(FOLDER).join(name).join(FOUND);
     let entries = fs::read_dir(&folder).map_err(|error| format!("{folder:?}: {error}"))?;
     let files = entries
         .filter_map(Result::ok)
@@ -116,7 +116,7 @@ fn kept(root: &Path, name: &str) -> Result<Vec<String>, String> {
     Ok(files)
 }
 
-/// What `replay` says of a run.
+/// The part of the output of `synod replay --format json` that is needed here.
 #[derive(Deserialize)]
 struct Replayed {
     verdict: String,
@@ -130,19 +130,25 @@ struct Reproducer {
 }
 
 impl Replayed {
-    /// The check that failed once, and what came of the run now.
-    fn words(&self) -> [String; 2] {
-        let had = self.reproducer.check.as_deref().unwrap_or("-");
+    /// Returns two table cells: the check that the reproducer records, and the result of the
+    /// replay.
+    fn cells(&self) -> [String; 2] {
+        let recorded = self.reproducer.check.as_deref().unwrap_or("-");
         let now = match self.check.as_deref() {
-            Some(check) if check == had => "the same".to_owned(),
-            Some(check) => format!("OTHERWISE: {} `{check}`", self.verdict),
-            None => format!("OTHERWISE: {}", self.verdict),
+            Some(check) if check == recorded => "the same".to_owned(),
+            Some(check) => format!("CHANGED: {} `{check}`", self.verdict),
+            None => format!("CHANGED: {}", self.verdict),
         };
-        [had.to_owned(), now]
+        [recorded.to_owned(), now]
     }
 }
 
-fn replayed(root: &Path, name: &str, options: &[String]) -> Result<Vec<Vec<String>>, String> {
+/// Replays each reproducer of a package, and returns a table row for each.
+fn replay_reproducers(
+    root: &Path,
+    name: &str,
+    options: &[String],
+) -> Result<Vec<Vec<String>>, String> {
     let row = |file: String| {
         eprintln!("{name}: {file}");
         let output = command(root, name)
@@ -152,28 +158,28 @@ fn replayed(root: &Path, name: &str, options: &[String]) -> Result<Vec<Vec<Strin
             .stderr(Stdio::inherit())
             .output()
             .map_err(|error| format!("cargo: {error}"))?;
-        let [had, now] = match serde_json::from_slice::<Replayed>(&output.stdout) {
-            Ok(replayed) => replayed.words(),
-            // It has said why.
-            Err(_) => ["-".to_owned(), format!("NO RUN: {}", output.status)],
+        let [recorded, now] = match serde_json::from_slice::<Replayed>(&output.stdout) {
+            Ok(replayed) => replayed.cells(),
+            // The command has printed the cause on standard error.
+            Err(_) => ["-".to_owned(), format!("DID NOT RUN: {}", output.status)],
         };
-        Ok(vec![name.to_owned(), file, had, now])
+        Ok(vec![name.to_owned(), file, recorded, now])
     };
-    kept(root, name)?.into_iter().map(row).collect()
+    reproducers(root, name)?.into_iter().map(row).collect()
 }
 
-/// Sweeps these seeds of the mix with a package's command, built first if it has to be.
+/// Builds the package `name`, sweeps `seeds` of the default suite with it, and returns the summary.
 ///
 /// # Errors
-/// When the sweep does not come to an end.
-pub fn swept(
+/// The package does not build, or the sweep does not finish.
+pub fn sweep(
     root: &Path,
     name: &str,
     seeds: &str,
     options: &[impl AsRef<OsStr>],
 ) -> Result<Summary, String> {
-    let package = root.join(PLACE).join(name);
-    eprintln!("{name}: building, then {seeds} of the mix");
+    let package = root.join(FOLDER).join(name);
+    eprintln!("{name}: building, then sweeping seeds {seeds}");
     let status = command(root, name)
         .args(["sweep", "--shrink", "0"])
         .args(["--seeds", seeds])
@@ -182,7 +188,7 @@ pub fn swept(
         .status()
         .map_err(|error| format!("cargo: {error}"))?;
     if !matches!(status.code(), Some(0 | 1 | 3..=5)) {
-        return Err(format!("the sweep of {name}: {status}"));
+        return Err(format!("the sweep of {name} failed with {status}"));
     }
     let path = package.join("target/synod/latest/summary.json");
     let text = fs::read_to_string(&path).map_err(|error| format!("{path:?}: {error}"))?;
@@ -204,33 +210,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replay_is_held_against_what_failed_once() {
-        let words = |verdict: &str, check: &str| {
+    fn a_replay_is_compared_with_the_recorded_check() {
+        let cells = |verdict: &str, check: &str| {
             let text = format!(
                 r#"{{"verdict": "{verdict}", "check": {check}, "seed": 7,
                     "reproducer": {{"subject": "raft", "check": "log-order"}}}}"#
             );
-            let replayed: Replayed = serde_json::from_str(&text).expect("it is one");
-            replayed.words()
+            serde_json::from_str::<Replayed>(&text).unwrap().cells()
         };
-        let had = |now: &str| ["log-order", now].map(str::to_owned);
-        assert_eq!(words("safety", "\"log-order\""), had("the same"));
-        let other = had("OTHERWISE: safety `prefix`");
-        assert_eq!(words("safety", "\"prefix\""), other);
-        assert_eq!(words("pass", "null"), had("OTHERWISE: pass"));
+        assert_eq!(cells("safety", "\"log-order\""), ["log-order", "the same"]);
+        assert_eq!(cells("safety", "\"prefix\"")[1], "CHANGED: safety `prefix`");
+        assert_eq!(cells("pass", "null")[1], "CHANGED: pass");
     }
 
     #[test]
-    fn every_package_keeps_reproducers_that_say_which_check_failed() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        for name in all(&root).expect("they are there") {
-            let files = kept(&root, &name).expect("it has a folder");
+    fn every_package_has_reproducers_that_name_the_failed_check() {
+        let root = crate::workspace::root();
+        for name in package_names(root).unwrap() {
+            let files = reproducers(root, &name).unwrap();
             assert!(!files.is_empty(), "{name}");
             for file in files {
-                let path = root.join(PLACE).join(&name).join(FOUND).join(&file);
-                let text = fs::read_to_string(path).expect("it can be read");
-                let read: toml::Table = text.parse().expect("it is TOML");
-                let repro = &read["repro"];
+                let path = root.join(FOLDER).join(&name).join(FOUND).join(&file);
+                let table: toml::Table = fs::read_to_string(path).unwrap().parse().unwrap();
+                let repro = &table["repro"];
                 assert_eq!(repro["subject"].as_str(), Some(&name[..]), "{file}");
                 assert!(repro["check"].is_str(), "{file}");
             }

@@ -1,11 +1,12 @@
-//! Which share of the mix each scenario should have, by what hunts found in each.
+//! `suite-weights`: suggests each scenario's share of the default suite from the results of hunts.
 //!
-//! A hunt with every scenario given tells how often a run of scenario s finds bug b. With shares w a
-//! sweep of n runs is to find b with probability 1 - exp(-n Σ w(s) r(b, s)); the best shares make the
-//! sum of these over all bugs greatest. It is concave, so climbing by exponentiated gradients
-//! (Kivinen and Warmuth, 1997) comes to the best there is. What was planted is a sample of what there
-//! may be, and rates are estimates: so every scenario keeps some share, and the weather, which nobody
-//! aimed at anything, a large one.
+//! A hunt in all scenarios gives the rate r(b, s) at which a run of scenario s detects bug b. With
+//! shares w, a sweep of n runs detects b with probability 1 - exp(-n Σ w(s) r(b, s)). The best
+//! shares maximise the sum of these probabilities over all bugs. The sum is concave, so
+//! exponentiated gradient ascent (Kivinen and Warmuth, 1997) reaches the optimum.
+//!
+//! The injected bugs are only a sample of the possible bugs, and the rates are estimates. Every
+//! scenario therefore keeps a minimum share, and the untargeted scenarios keep a large one.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -14,41 +15,39 @@ use clap::Args;
 use synod_reports::hunt::HuntRow;
 use synod_reports::table;
 
-/// Which hunts, and for how many runs.
+/// The arguments of `suite-weights`.
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
   synod hunt --runs 8 --up-to 8 --format jsonl \\
     --scenario scenarios/liveness --scenario scenarios/safety --scenario scenarios/storage > all.jsonl
-  cargo xtask portfolio all.jsonl client.jsonl      client.jsonl: the same with --checks client
+  cargo xtask suite-weights all.jsonl client.jsonl    client.jsonl: the same hunt with --checks client
 
-Of each bug and file, as of a bug of its own. Prints each scenario's share as it is and as it were \
-                        best, with the weight that gives it.")]
+A bug counts once for each file in which it was detected. Prints the current and the suggested share \
+of each scenario, and the weights that give these shares.")]
 pub struct Arguments {
-    /// What `synod hunt --format jsonl` wrote
+    /// Output of `synod hunt --format jsonl`
     #[arg(required = true, value_name = "FILE")]
     hunts: Vec<PathBuf>,
-    /// Runs of a sweep in which bugs should be found
+    /// The number of runs within which a sweep should detect the bugs
     #[arg(long, value_name = "N", default_value_t = 600)]
     runs: u32,
 }
 
-/// Scenarios that draw everything at random, aimed at nothing, and what they keep of the mix.
-const RANDOM: [&str; 2] = ["safety/weather-3", "safety/weather-5"];
-const RANDOM_SHARE: f64 = 0.25;
-/// Every scenario keeps so much of an even share.
-const KEPT: f64 = 0.2;
-/// Steps of the ascent, and their size against the largest slope.
+/// The scenarios whose faults are all drawn at random, and the total share reserved for them.
+const UNTARGETED: [&str; 2] = ["safety/weather-3", "safety/weather-5"];
+const UNTARGETED_SHARE: f64 = 0.25;
+/// The share that is divided evenly among all scenarios.
+const EVEN_SHARE: f64 = 0.2;
+/// The number of steps of the ascent.
 const STEPS: u32 = 4_000;
-const STEP: f64 = 0.1;
+/// The step size, relative to the steepest slope.
+const STEP_SIZE: f64 = 0.1;
 
-/// Rates of a bug by scenario, in the order of the names.
+/// A bug's detection rate in each scenario, in the order of the scenario names.
 type Rates = Vec<f64>;
 
-/// Prints the shares.
-///
-/// # Errors
-/// A file that is no hunt.
+/// Prints the current and the suggested share and weight of each scenario.
 pub fn run(arguments: &Arguments) -> Result<(), String> {
     let weights = weights()?;
     let names: Vec<&str> = weights.keys().map(String::as_str).collect();
@@ -58,20 +57,20 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     }
     if bugs.iter().flatten().all(|rate| *rate <= 0.0) {
         return Err(
-            "these hunts found no bug in a scenario of the mix: --help shows one".to_owned(),
+            "these hunts detected no bug in a scenario of the default suite; see --help".to_owned(),
         );
     }
     let total: f64 = weights.values().sum();
-    let present: Vec<f64> = weights.values().map(|weight| weight / total).collect();
+    let current: Vec<f64> = weights.values().map(|weight| weight / total).collect();
     let runs = f64::from(arguments.runs);
-    let best = climb(&names, &bugs, runs);
+    let best = best_shares(&names, &bugs, runs);
     let mut rows: Vec<(f64, Vec<String>)> = names
         .iter()
-        .zip(present.iter().zip(&best))
-        .map(|(name, (present, best))| {
+        .zip(current.iter().zip(&best))
+        .map(|(name, (current, best))| {
             let cells = vec![
                 (*name).to_owned(),
-                format!("{:.1} %", present * 100.0),
+                format!("{:.1} %", current * 100.0),
                 format!("{:.1} %", best * 100.0),
                 format!("{:.0}", weights[*name]),
                 format!("{:.0}", (best * total).round().max(1.0)),
@@ -79,23 +78,26 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
             (*best, cells)
         })
         .collect();
-    rows.sort_by(|one, other| other.0.total_cmp(&one.0));
+    rows.sort_by(|left, right| right.0.total_cmp(&left.0));
     let rows: Vec<Vec<String>> = rows.into_iter().map(|(_, cells)| cells).collect();
     print!(
         "{}",
-        table::plain(&["scenario", "share", "best", "weight", "best"], &rows)
+        table::plain(
+            &["scenario", "share", "suggested", "weight", "suggested"],
+            &rows
+        )
     );
     println!(
-        "of {} bugs {} runs are to find {:.1}, and {:.1} with the best shares",
+        "of {} bugs, {} runs are expected to detect {:.1}, or {:.1} with the suggested shares",
         bugs.len(),
         arguments.runs,
-        found(&bugs, &present, runs),
-        found(&bugs, &best, runs),
+        expected_detections(&bugs, &current, runs),
+        expected_detections(&bugs, &best, runs),
     );
     Ok(())
 }
 
-/// Of every scenario of the mix; one of no weight is in it by name alone.
+/// Returns the weight of each scenario of the default suite. Weight 0 excludes a scenario.
 fn weights() -> Result<BTreeMap<String, f64>, String> {
     let mut weights = BTreeMap::new();
     for folder in ["liveness", "safety", "smoke", "storage"] {
@@ -119,7 +121,7 @@ fn weights() -> Result<BTreeMap<String, f64>, String> {
     Ok(weights)
 }
 
-/// Of each bug that was found in this hunt.
+/// Returns the rates of each bug that was detected in the file `hunt`.
 fn rates(hunt: &Path, names: &[&str]) -> Result<Vec<Rates>, String> {
     let text =
         std::fs::read_to_string(hunt).map_err(|error| format!("{}: {error}", hunt.display()))?;
@@ -127,7 +129,7 @@ fn rates(hunt: &Path, names: &[&str]) -> Result<Vec<Rates>, String> {
     for line in text.lines() {
         let row: HuntRow = serde_json::from_str(line).map_err(|error| {
             format!(
-                "{}: {error}; it takes what `synod hunt --format jsonl` prints",
+                "{}: {error}; expected the output of `synod hunt --format jsonl`",
                 hunt.display()
             )
         })?;
@@ -145,7 +147,7 @@ fn rates(hunt: &Path, names: &[&str]) -> Result<Vec<Rates>, String> {
     Ok(bugs)
 }
 
-/// How often a run finds the bug.
+/// Returns the probability that one run detects `bug`.
 fn rate(bug: &Rates, shares: &[f64]) -> f64 {
     bug.iter()
         .zip(shares)
@@ -153,53 +155,54 @@ fn rate(bug: &Rates, shares: &[f64]) -> f64 {
         .sum()
 }
 
-/// How many of the bugs so many runs are to find.
-fn found(bugs: &[Rates], shares: &[f64], runs: f64) -> f64 {
-    let of = |bug: &Rates| 1.0 - (-runs * rate(bug, shares)).exp();
-    bugs.iter().map(of).sum()
+/// Returns the expected number of `bugs` that a sweep of `runs` runs detects.
+fn expected_detections(bugs: &[Rates], shares: &[f64], runs: f64) -> f64 {
+    let probability = |bug: &Rates| 1.0 - (-runs * rate(bug, shares)).exp();
+    bugs.iter().map(probability).sum()
 }
 
-/// The best shares.
-fn climb(names: &[&str], bugs: &[Rates], runs: f64) -> Vec<f64> {
+/// Returns the shares that maximise [`expected_detections`].
+fn best_shares(names: &[&str], bugs: &[Rates], runs: f64) -> Vec<f64> {
     let count = f64::from(u32::try_from(names.len()).unwrap_or(u32::MAX));
     let mut free = vec![1.0 / count; names.len()];
-    let mut shares = kept(names, &free);
+    let mut shares = with_reserved_shares(names, &free);
     for _ in 0..STEPS {
         let mut slopes = vec![0.0; names.len()];
         for bug in bugs {
-            let hidden = (-runs * rate(bug, &shares)).exp();
+            let miss_probability = (-runs * rate(bug, &shares)).exp();
             for (slope, rate) in slopes.iter_mut().zip(bug) {
-                *slope += rate * hidden;
+                *slope += rate * miss_probability;
             }
         }
         let steepest = slopes.iter().copied().fold(f64::MIN_POSITIVE, f64::max);
         for (share, slope) in free.iter_mut().zip(&slopes) {
-            *share *= (STEP * slope / steepest).exp();
+            *share *= (STEP_SIZE * slope / steepest).exp();
         }
         let sum: f64 = free.iter().sum();
         free.iter_mut().for_each(|share| *share /= sum);
-        shares = kept(names, &free);
+        shares = with_reserved_shares(names, &free);
     }
     shares
 }
 
-/// Mixes in what every scenario keeps, and what the weather does.
-fn kept(names: &[&str], free: &[f64]) -> Vec<f64> {
-    let [all, weather] = [names.len(), RANDOM.len()]
+/// Scales the shares `free`, which add up to 1, to make room for the reserved shares, and adds
+/// those.
+fn with_reserved_shares(names: &[&str], free: &[f64]) -> Vec<f64> {
+    let [all, untargeted] = [names.len(), UNTARGETED.len()]
         .map(|count| f64::from(u32::try_from(count).unwrap_or(u32::MAX)));
-    let own = |name: &&str| {
-        KEPT / all
-            + if RANDOM.contains(name) {
-                RANDOM_SHARE / weather
+    let reserved = |name: &&str| {
+        EVEN_SHARE / all
+            + if UNTARGETED.contains(name) {
+                UNTARGETED_SHARE / untargeted
             } else {
                 0.0
             }
     };
-    let rest = 1.0 - KEPT - RANDOM_SHARE;
+    let rest = 1.0 - EVEN_SHARE - UNTARGETED_SHARE;
     names
         .iter()
         .zip(free)
-        .map(|(name, free)| own(name) + rest * free)
+        .map(|(name, free)| reserved(name) + rest * free)
         .collect()
 }
 
@@ -208,18 +211,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_go_where_bugs_are_that_nothing_else_finds() {
+    fn the_only_scenario_that_detects_a_bug_gets_the_largest_share() {
         let names = ["safety/a", "safety/b", "safety/c", "safety/weather-5"];
-        // A finds what all find; b alone finds a rare one; c finds nothing.
+        // Scenario a detects only the common bug, b also detects the rare one, and c detects none.
         let bugs = [vec![0.5, 0.2, 0.0, 0.4], vec![0.0, 0.01, 0.0, 0.0]];
-        let best = climb(&names, &bugs, 100.0);
-        let [a, b, c, weather] = best[..] else {
-            panic!("four shares")
+        let best = best_shares(&names, &bugs, 100.0);
+        let [a, b, c, untargeted] = best[..] else {
+            panic!("expected four shares")
         };
-        assert!((best.iter().sum::<f64>() - 1.0 + RANDOM_SHARE / 2.0).abs() < 1e-9);
+        assert!((best.iter().sum::<f64>() - 1.0 + UNTARGETED_SHARE / 2.0).abs() < 1e-9);
         assert!(b > 0.5 && c < 0.06 && a < 0.1, "{best:?}");
-        assert!(weather > RANDOM_SHARE / 2.0);
+        assert!(untargeted > UNTARGETED_SHARE / 2.0);
         let even = [0.25; 4];
-        assert!(found(&bugs, &best, 100.0) > found(&bugs, &even, 100.0));
+        assert!(
+            expected_detections(&bugs, &best, 100.0) > expected_detections(&bugs, &even, 100.0)
+        );
     }
 }

@@ -1,8 +1,8 @@
-//! The kernels that a run spends its time in, few and fast: `cargo bench --package xtask`. To see
-//! where a figure of `cargo xtask bench` goes, not instead of it.
+//! Microbenchmarks of the code in which a run spends its time: `cargo bench --package xtask-sim`.
+//! They help to explain a figure of `cargo xtask bench`, and do not replace it.
 //!
-//! The digest and the sending of messages are private to the world; the ping is both, and the
-//! agenda.
+//! The digest and the network are private to the simulated world, so the ping benchmark measures
+//! both, together with the event queue.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -22,40 +22,40 @@ use synod_linearizability::checker::generate::{Shape, generate};
 use synod_port::files::{DiskOp, FileName};
 use synod_scenario::choices::{FaultAt, Seeded};
 
-/// What ships allocates with this one.
+/// The allocator of the `synod` command.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-fn agenda(criterion: &mut Criterion) {
-    let mut agenda = Agenda::default();
+fn event_queue(criterion: &mut Criterion) {
+    let mut queue = Agenda::default();
     let mut word = 1_u64;
     let mut next = move || {
         word = word.wrapping_mul(0x5851_f42d_4c95_7f2d).wrapping_add(1);
         word >> 40
     };
     for _ in 0..1_000 {
-        agenda.push(Instant(next()), [0_u64; 6]);
+        queue.push(Instant(next()), [0_u64; 6]);
     }
-    criterion.bench_function("agenda: one out and one in, of 1,000", |bencher| {
+    criterion.bench_function("event queue: pop and push with 1,000 entries", |bencher| {
         bencher.iter(|| {
-            let (at, entry) = agenda.pop().expect("one goes in for each that comes out");
-            agenda.push(Instant(at.0 + next()), entry);
+            let (at, entry) = queue.pop().expect("each pop is followed by a push");
+            queue.push(Instant(at.0 + next()), entry);
         });
     });
 }
 
 fn network(criterion: &mut Criterion) {
     criterion.bench_function(
-        "network: 1,000 pings, with the agenda and the digest",
+        "network: 1,000 pings, with the event queue and the digest",
         |bencher| bencher.iter(|| black_box(ping(1, 1_000))),
     );
 }
 
 fn disk(criterion: &mut Criterion) {
-    let name = FileName::new("log").expect("a short name");
+    let name = FileName::new("log").expect("the name is valid");
     let disk = Disk::formatted(&[(name, vec![0; 1 << 16])], 1 << 20);
     let mut choices = Seeded::new(1);
-    criterion.bench_function("disk: a write of 512 bytes and its sync", |bencher| {
+    criterion.bench_function("disk: a write of 512 bytes and its fsync", |bencher| {
         bencher.iter_batched_ref(
             || disk.clone(),
             |disk| {
@@ -88,18 +88,21 @@ fn codec(criterion: &mut Criterion) {
         chosen_below: Slot(990),
     };
     let mut buffer = Vec::new();
-    criterion.bench_function("codec: an accept of 200 bytes there and back", |bencher| {
-        bencher.iter(|| {
-            let bytes = encode(
-                &mut buffer,
-                ClusterId(1),
-                NodeId(2),
-                Incarnation(3),
-                black_box(&message),
-            );
-            black_box(decode(&bytes).expect("it was just made"))
-        });
-    });
+    criterion.bench_function(
+        "codec: encode and decode an accept of 200 bytes",
+        |bencher| {
+            bencher.iter(|| {
+                let bytes = encode(
+                    &mut buffer,
+                    ClusterId(1),
+                    NodeId(2),
+                    Incarnation(3),
+                    black_box(&message),
+                );
+                black_box(decode(&bytes).expect("an encoded message decodes"))
+            });
+        },
+    );
 }
 
 fn checkers(criterion: &mut Criterion) {
@@ -137,6 +140,6 @@ criterion_group! {
         .warm_up_time(Duration::from_millis(200))
         .measurement_time(Duration::from_millis(800))
         .without_plots();
-    targets = agenda, network, disk, codec, checkers
+    targets = event_queue, network, disk, codec, checkers
 }
 criterion_main!(kernels);

@@ -1,9 +1,8 @@
-//! `bench`: the table of speed, against floors and aims.
+//! `bench`: measures speed and compares each figure with its goal.
 //!
-//! `work` is what is measured, frozen: seeds, sizes, fault rates. `goals` are the floors and aims.
-//! How it is measured is the simulator's `sweep/bench/`, and here `commands` for the engine alone, and
-//! `histories` for recorded histories, each in a child process of its own, so that the memory of one
-//! does not hide another's.
+//! [`workload`] fixes the seeds, sizes and fault rates, and [`goals`] has the floors and aims. The
+//! simulator's figures are measured by `synod_sweep::bench`, those of the engine alone by
+//! [`engine`], and those of the linearizability checker by [`histories`].
 
 use std::path::Path;
 use std::process::Command;
@@ -16,7 +15,7 @@ use synod_sweep::pool::Place;
 use synod_sweep::settings::Settings;
 use synod_sweep::shelf;
 
-use crate::{pgo, subjects};
+use xtask::{pgo, subjects};
 
 mod engine;
 mod goals;
@@ -25,42 +24,39 @@ mod output;
 pub mod searches;
 mod workload;
 
-/// What `cargo xtask bench` takes.
+/// The arguments of `bench`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Measure each figure so many times [default: 5, and 1 with --quick]
+    /// The number of measurements of each figure [default: 5, or 1 with --quick]
     #[arg(long)]
     times: Option<u64>,
-    /// Less of everything, in about half a minute: the table's shape, and rough figures
+    /// Use a smaller workload, which takes about half a minute and gives rough figures
     #[arg(long)]
     quick: bool,
-    /// The adapters of other engines instead, each in its own package's release build: the first time takes minutes
+    /// Measure the third-party adapters instead, each in the release build of its own package
     #[arg(long)]
     subjects: bool,
-    /// What goes to standard output
+    /// The output format
     #[arg(long, value_enum, default_value_t)]
     format: output::Format,
-    /// What a build that counts is to count: less of everything, with other seeds, and no table
-    #[arg(long, hide = true)]
-    rehearse: bool,
-    /// Only figures whose names hold this
+    /// Run the training workload for profile-guided optimisation, and print no table
+    #[arg(long, alias = "rehearse", hide = true)]
+    train: bool,
+    /// Measure only the figures whose name contains this text
     #[arg(long, value_name = "TEXT", default_value = "")]
     only: String,
-    /// The folder of recorded histories that have known verdicts; they are no part of the project
+    /// A folder of recorded histories with known verdicts, which are not part of this repository
     #[arg(long, env = "SYNOD_HISTORIES", value_name = "DIR")]
     histories: Option<std::path::PathBuf>,
 }
 
-/// Measures and prints the table.
-///
-/// # Errors
-/// When a measurement fails, or none is asked for. A missed floor is no error: it is said in the table.
+/// Measures and prints the figures. A missed floor is shown in the table and is not an error.
 pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
-    if arguments.rehearse {
-        return measured(arguments, 1, &workload::REHEARSAL).map(drop);
+    if arguments.train {
+        return measure(arguments, 1, &workload::TRAINING).map(drop);
     }
-    if !arguments.subjects && !pgo::built_this()? {
-        return in_guided();
+    if !arguments.subjects && !pgo::is_running_pgo_build()? {
+        return rerun_in_pgo_build();
     }
     let times = arguments
         .times
@@ -69,20 +65,20 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     let size = if arguments.quick {
         workload::QUICK
     } else {
-        workload::WHOLE
+        workload::FULL
     };
     let (figures, notes) = if arguments.subjects {
         (
-            of_subjects(root, times, &size, &arguments.only)?,
+            measure_subjects(root, times, &size, &arguments.only)?,
             Vec::new(),
         )
     } else {
-        measured(arguments, times, &size)?
+        measure(arguments, times, &size)?
     };
     if figures.is_empty() {
         let only = &arguments.only;
         return Err(format!(
-            "no figure has `{only}` in its name: `--quick` without `--only` shows them all"
+            "no figure's name contains `{only}`; `--quick` without `--only` lists the figures"
         ));
     }
     output::print(
@@ -90,7 +86,7 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
         &notes,
         arguments.format,
         &format!(
-            "commit {}, {times} times{}",
+            "commit {}, {times} measurements per figure{}",
             build::info().commit,
             if arguments.quick {
                 ", quick: rough figures"
@@ -102,9 +98,9 @@ pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
     Ok(())
 }
 
-/// Builds what is handed out, and measures with it in a process that is set up as a sweep's workers are.
-fn in_guided() -> Result<(), String> {
-    let program = pgo::build()?.join("xtask");
+/// Runs this command again in the profile-guided build, with the environment of a sweep worker.
+fn rerun_in_pgo_build() -> Result<(), String> {
+    let program = pgo::build()?.join("xtask-sim");
     let status = Command::new(&program)
         .args(std::env::args_os().skip(1))
         .envs([KEEPS_MEMORY])
@@ -113,22 +109,22 @@ fn in_guided() -> Result<(), String> {
     if status.success() {
         Ok(())
     } else {
-        Err(format!("the measurement: {status}"))
+        Err(format!("the measurement failed with {status}"))
     }
 }
 
-/// How many seeds of the mix each adapter makes in a CPU minute, with one worker.
-fn of_subjects(
+/// Measures the seeds of the default suite per CPU minute for each adapter, with one worker.
+fn measure_subjects(
     root: &Path,
     times: u64,
     size: &workload::Size,
     only: &str,
 ) -> Result<Vec<Figure>, String> {
-    let seeds = format!("{}..{}", size.mix.start, size.mix.end);
+    let seeds = format!("{}..{}", size.suite.start, size.suite.end);
     let figure = |(name, options): &(&str, &[&str])| {
         let options = [options, &["--jobs", "1"][..]].concat();
         let speed = |_| {
-            let summary = subjects::swept(root, name, &seeds, &options)?;
+            let summary = subjects::sweep(root, name, &seeds, &options)?;
             Ok(summary.seeds_per_cpu_minute().unwrap_or(0.0))
         };
         let speeds = (0..times).map(speed).collect::<Result<Vec<_>, String>>()?;
@@ -140,7 +136,7 @@ fn of_subjects(
     wanted.map(figure).collect()
 }
 
-fn measured(
+fn measure(
     arguments: &Arguments,
     times: u64,
     size: &workload::Size,
@@ -148,10 +144,10 @@ fn measured(
     let wanted = |figure: &Figure| figure.name.contains(&arguments.only);
     let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
     let (mut figures, mut notes) = (Vec::new(), Vec::new());
-    if any(&goals::ALONE) {
+    if any(&goals::SINGLE_THREAD) {
         figures.extend(alone::figures(
             times,
-            &workload::alone(size)?,
+            &workload::single_thread(size)?,
             &mut |what| eprintln!("{what}"),
         )?);
     }
@@ -159,19 +155,19 @@ fn measured(
         figures.extend(engine::figures(times, size.commands));
     }
     if any(&[goals::BOOT]) {
-        figures.push(engine::boot(times, size.logged));
+        figures.push(engine::boot(times, size.log_commands));
     }
-    if any(&goals::MIX) {
+    if any(&goals::SUITE) {
         let selection = shelf::select(&Settings::default())?;
         eprintln!(
-            "{} seeds of the mix of {} scenarios, with one worker and with two",
-            size.mix.end - size.mix.start,
+            "{} seeds of the default suite ({} scenarios), with one worker and with two",
+            size.suite.end - size.suite.start,
             selection.names.len()
         );
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let mut open = || Ok(Place::Children(program.clone(), vec!["worker".to_owned()]));
         figures.extend(
-            mix::measure(times, &size.mix, &mut open, &mut || ()).map_err(|broken| broken.0)?,
+            mix::measure(times, &size.suite, &mut open, &mut || ()).map_err(|broken| broken.0)?,
         );
         if let Some(seeds) = &size.rates {
             let kinds = mix::kinds(seeds, &mut open).map_err(|broken| broken.0)?;

@@ -1,8 +1,6 @@
-//! `alone`: what each check catches when nobody else judges, so that one that is blind is not
-//! hidden behind the others.
-//!
-//! Each row is a planted bug that the check is known to catch, and the seeds of the mix within
-//! which it must. Rows are found with `synod hunt --only CHECK`.
+//! `check-isolation`: runs each check with all others off, so that a broken check cannot hide
+//! behind the rest. Each check must detect a known injected bug. To find a bug for a new check, run
+//! `synod hunt --only CHECK`.
 
 use std::time::Instant;
 
@@ -12,11 +10,11 @@ use synod_sweep::job::execute;
 use synod_sweep::settings::{Item, Keep, Settings, Target};
 use synod_sweep::shelf;
 
-/// The first seed, far from those that others use.
+/// The first seed. No other sweep of this project uses this range.
 const FIRST_SEED: u64 = 6_000_000;
 
-/// A check, a bug that it catches alone, and the number of seeds within which it does, with room to
-/// spare.
+/// A check, a bug that the check detects alone, and the number of seeds of the default suite within
+/// which it must do so. The numbers include a safety margin.
 const ROWS: [(&str, &str, u64); 24] = [
     ("ghost", "accept-below-promise", 20),
     ("agreement", "next-slot-from-own-log", 60),
@@ -44,60 +42,44 @@ const ROWS: [(&str, &str, u64); 24] = [
     ("unexplained-halt", "fsync-retry-trusted", 40),
 ];
 
-/// Checks that have caught nothing alone so far.
-const NEVER: &[&str] = &[];
-
-/// Runs every row and prints what was caught.
-///
-/// # Errors
-/// The checks that did not catch their bug.
+/// Prints a table of detections, and returns an error that names each check that missed its bug.
 pub fn run() -> Result<(), String> {
-    let mut shown = Vec::new();
-    let mut blind = Vec::new();
-    for (check, bug, within) in ROWS {
-        let began = Instant::now();
-        let caught = caught(check, bug, within)?;
-        if caught.is_none() {
-            blind.push(format!(
-                "`{check}` does not catch {bug} within {within} seeds"
+    let (mut rows, mut misses) = (Vec::new(), Vec::new());
+    for (check, bug, max_runs) in ROWS {
+        let started = Instant::now();
+        let runs = runs_to_detect(check, bug, max_runs)?;
+        if runs.is_none() {
+            misses.push(format!(
+                "`{check}` did not detect {bug} within {max_runs} seeds"
             ));
         }
-        let runs = caught.map_or_else(|| "not caught".to_owned(), |runs| runs.to_string());
-        shown.push(vec![
+        rows.push(vec![
             check.to_owned(),
             bug.to_owned(),
-            runs,
-            within.to_string(),
-            format!("{:.1} s", began.elapsed().as_secs_f64()),
+            runs.map_or_else(|| "not detected".to_owned(), |runs| runs.to_string()),
+            max_runs.to_string(),
+            format!("{:.1} s", started.elapsed().as_secs_f64()),
         ]);
     }
-    print!(
-        "{}",
-        table::plain(
-            &["check, alone", "catches", "runs", "within", "took"],
-            &shown
-        )
-    );
-    for check in NEVER {
-        println!("`{check}` has caught nothing alone so far");
-    }
-    if blind.is_empty() {
+    let heading = ["check", "bug", "runs", "limit", "time"];
+    print!("{}", table::plain(&heading, &rows));
+    if misses.is_empty() {
         Ok(())
     } else {
-        Err(blind.join("\n"))
+        Err(misses.join("\n"))
     }
 }
 
-/// How many runs it took; none when it was not caught. A run that fails otherwise, which only a
-/// panic can do, does not count.
-fn caught(check: &str, bug: &str, within: u64) -> Result<Option<u64>, String> {
+/// Returns the number of runs until `check` fails, or `None` if it does not within `max_runs`. The
+/// only other possible failure is a panic, which does not count.
+fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>, String> {
     let settings = Settings {
         bug: Some(bug.to_owned()),
         only: Jury::only([check]),
         ..Settings::default()
     };
     let mut source = shelf::open(&settings)?;
-    for number in 0..within {
+    for number in 0..max_runs {
         let item = Item {
             number,
             target: Target::Mix(FIRST_SEED + number),
@@ -119,13 +101,12 @@ mod tests {
     use synod_sweep::bug_card::bugs;
 
     #[test]
-    fn every_check_has_a_row_or_is_listed_as_catching_nothing() {
+    fn every_check_has_one_row_with_an_existing_bug() {
         for check in synod_core::run::checks() {
             let rows = ROWS.iter().filter(|row| row.0 == check).count();
             assert_eq!(
-                rows,
-                usize::from(!NEVER.contains(&check)),
-                "{check}: find a bug for it with `synod hunt --only {check}`"
+                rows, 1,
+                "{check}: find a bug for this check with `synod hunt --only {check}`"
             );
         }
         for (check, bug, _) in ROWS {

@@ -1,30 +1,27 @@
-//! The planted bugs that typed replicas can have. They have no disk: what is written is durable
-//! whole, or not at all, so what an engine's log does with its sectors cannot be wrong there.
+//! The injected bugs that `explore` and `model-check` accept. Their replicas have no disk: a record
+//! is either durable as a whole or lost, so bugs in the on-disk log cannot have any effect.
 
 use synod_engine::bugs::Bug;
 
-/// The parts of an engine that are about its disk.
-const ON_DISK: [&str; 2] = ["wal-fsync-recovery", "corruption-handling"];
+/// The engine components whose bugs need a disk.
+const DISK_COMPONENTS: [&str; 2] = ["wal-fsync-recovery", "corruption-handling"];
 
-/// Their bugs that are in how replicas repair each other, which takes no disk.
-const OF_REPAIRS: [Bug; 3] = [
+/// The exceptions in those components: bugs in the repair protocol between replicas.
+const REPAIR_BUGS: [Bug; 3] = [
     Bug::CommitAssertOnRegressedPeer,
     Bug::RepairEndsOneEarly,
     Bug::RepairFromUndecidedCopy,
 ];
 
-/// Reads the name of a bug that can show itself without a disk.
-///
-/// # Errors
-/// There is no such bug, or it is of the disk.
-pub fn without_disk(name: &str) -> Result<Bug, String> {
+/// Parses the name of a bug. Returns an error if the bug is unknown or needs a disk.
+pub fn parse(name: &str) -> Result<Bug, String> {
     let bug = Bug::named(name)
-        .ok_or_else(|| format!("no planted bug is called {name}; `synod bugs list` names them"))?;
+        .ok_or_else(|| format!("unknown bug {name}; `synod bugs list` shows the names"))?;
     let component = bug.card().component;
-    if ON_DISK.contains(&component) && !OF_REPAIRS.contains(&bug) {
+    if DISK_COMPONENTS.contains(&component) && !REPAIR_BUGS.contains(&bug) {
         return Err(format!(
-            "{name} shows itself on a disk ({component}), which these replicas have not: \
-             plant it in `synod sweep --bug {name}` or `synod crash-points --bug {name}`"
+            "{name} needs a disk ({component}), and these replicas have none; use \
+             `synod sweep --bug {name}` or `synod crash-points --bug {name}`"
         ));
     }
     Ok(bug)
@@ -35,17 +32,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bugs_of_the_disk_are_named_as_such() {
-        assert!(without_disk("accept-below-promise").is_ok());
-        assert!(without_disk("repair-ends-one-early").is_ok());
-        let refused = without_disk("fsync-retry-trusted").expect_err("it is of the disk");
-        assert!(
-            refused.contains("which these replicas have not"),
-            "{refused}"
-        );
-        let unknown = without_disk("nope").expect_err("there is none");
+    fn bugs_that_need_a_disk_are_rejected() {
+        assert!(parse("accept-below-promise").is_ok());
+        assert!(parse("repair-ends-one-early").is_ok());
+        let rejected = parse("fsync-retry-trusted").unwrap_err();
+        assert!(rejected.contains("needs a disk"), "{rejected}");
+        let unknown = parse("nope").unwrap_err();
         assert!(unknown.contains("bugs list"), "{unknown}");
-        for component in ON_DISK {
+        for component in DISK_COMPONENTS {
             assert!(
                 Bug::ALL.iter().any(|bug| bug.card().component == component),
                 "{component}"

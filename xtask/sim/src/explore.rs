@@ -1,5 +1,5 @@
-//! How soon each strategy of [`synod_explore`] finds a planted bug, or whether it finds one in honest
-//! code.
+//! `explore`: runs the randomised search of [`synod_explore`]. It measures how soon a strategy
+//! finds an injected bug, or looks for a violation in the unmodified engine.
 
 use clap::{Args, ValueEnum};
 use synod_check::panics::caught;
@@ -11,81 +11,80 @@ use synod_reports::interval::median_time;
 use synod_reports::table::rounded;
 use synod_sweep::cost::cpu_of_this;
 
-use crate::diskless_bugs::without_disk;
+use crate::diskless_bugs;
 
-/// What to search for, how, and how long.
+/// The arguments of `explore`.
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask explore --millions 100                    honest code
-  cargo xtask explore --bug accept-below-promise --tell
-  cargo xtask explore --bug ack-ballot-unchecked --tries 10 --without-contracts --strategy walk
+  cargo xtask explore --millions 100                    no injected bug
+  cargo xtask explore --bug accept-below-promise --trace
+  cargo xtask explore --bug ack-ballot-unchecked --tries 10 --without-assertions --strategy walk
 
-A step is a message that comes, a patience that ends, a client that asks, or something that becomes \
-                        durable; a million take about a CPU second. A try is a function of its seed. \
-                        Exit 1 when something breaks in honest code, or a planted bug is never found.")]
+A step delivers a message, fires a timeout, submits a client request or makes a write durable. A \
+million steps take about one CPU second. A try depends only on its seed. Exits with 1 if there is a \
+violation without an injected bug, or if no try finds the injected bug.")]
 pub struct Arguments {
-    /// The planted bug, see `synod bugs list` [default: none, honest code]
-    #[arg(long, value_name = "BUG", value_parser = without_disk)]
+    /// The bug to inject; see `synod bugs list` [default: none]
+    #[arg(long, value_name = "BUG", value_parser = diskless_bugs::parse)]
     bug: Option<Bug>,
-    /// How the search goes about it
-    #[arg(long, value_enum, default_value_t = Way::Local)]
-    strategy: Way,
-    /// Independent tries, each until its first find
+    /// The search strategy
+    #[arg(long, value_enum, default_value_t = StrategyName::Local)]
+    strategy: StrategyName,
+    /// The number of independent tries; each stops at its first violation
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     tries: u64,
-    /// Steps of a try, in millions
+    /// The maximum number of steps per try, in millions
     #[arg(long, value_name = "N", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     millions: u64,
-    /// The first try's seed
+    /// The seed of the first try
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=1_000_000_000))]
     seed: u64,
-    /// Judge without contracts
-    #[arg(long)]
-    without_contracts: bool,
-    /// Print what happened, shrunk, for the first find
-    #[arg(long)]
-    tell: bool,
+    /// Turn the engine's assertions off
+    #[arg(long, alias = "without-contracts")]
+    without_assertions: bool,
+    /// Print the shrunk sequence of events that leads to the first violation
+    #[arg(long, alias = "tell")]
+    trace: bool,
 }
 
-/// A [`Strategy`], by name.
+/// The command-line name of a [`Strategy`].
 #[derive(Clone, Copy, ValueEnum)]
-enum Way {
-    /// Walks at random
+enum StrategyName {
+    /// Random walks from the initial state
     Walk,
-    /// An archive by whole states
+    /// Continue from archived states that are rare as a whole
     Whole,
-    /// An archive by what is rare about one replica or two
+    /// Continue from archived states in which one replica or one pair is in a rare state
     Local,
 }
 
-/// A search gets no better after so many steps: then another one begins.
-const SEARCH: u64 = 1_000_000;
+/// The number of steps after which a search stops improving, and a new one starts.
+const STEPS_PER_SEARCH: u64 = 1_000_000;
 
-/// Runs the tries.
-///
-/// # Errors
-/// When there is no such bug, something was found in honest code, or the bug was not.
+/// Runs the tries. Returns an error for a violation without an injected bug, or for an injected bug
+/// that was not found.
 pub fn run(arguments: &Arguments) -> Result<(), String> {
     let bug = arguments.bug;
     let mut tries = Vec::new();
-    for at in arguments.seed..arguments.seed + arguments.tries {
-        let tell = arguments.tell && !tries.iter().any(|(_, found)| *found);
-        // The search catches the panics of contracts; meanwhile nothing else is said of them.
-        let tried = caught(|| try_once(arguments, bug, at, tell))
-            .map_err(|panic| format!("the search itself broke: {panic}"))?;
+    for try_seed in arguments.seed..arguments.seed + arguments.tries {
+        let trace = arguments.trace && !tries.iter().any(|(_, found)| *found);
+        // The search catches failed assertions itself. `caught` keeps their panics from being
+        // printed.
+        let tried = caught(|| try_once(arguments, bug, try_seed, trace))
+            .map_err(|panic| format!("the search itself panicked: {panic}"))?;
         tries.push(tried);
     }
-    println!("{}", all_in_all(&tries));
+    println!("{}", summary(&tries));
     match (bug, tries.iter().any(|(_, found)| *found)) {
-        (None, true) => Err("something is broken, and no bug is planted".to_owned()),
-        (Some(_), false) => Err("the planted bug was not found".to_owned()),
+        (None, true) => Err("found a violation without an injected bug".to_owned()),
+        (Some(_), false) => Err("the injected bug was not found".to_owned()),
         _ => Ok(()),
     }
 }
 
-/// What the tries say together.
-fn all_in_all(tries: &[(f64, bool)]) -> String {
+/// Summarises the tries, given the CPU seconds of each and whether it found a violation.
+fn summary(tries: &[(f64, bool)]) -> String {
     let finds = tries.iter().filter(|(_, found)| *found).count();
     let longest = tries
         .iter()
@@ -94,56 +93,57 @@ fn all_in_all(tries: &[(f64, bool)]) -> String {
     let beyond = || format!("more than {}", rounded(longest));
     let median = median_time(tries).map_or_else(beyond, rounded);
     format!(
-        "{finds} of {} tries found something; median {median} CPU seconds (Kaplan-Meier)",
+        "{finds} of {} tries found a violation; median {median} CPU seconds (Kaplan-Meier)",
         tries.len()
     )
 }
 
-/// A try, and what is to be said of it: its CPU seconds, and whether it found something.
-fn try_once(arguments: &Arguments, bug: Option<Bug>, at: u64, tell: bool) -> (f64, bool) {
+/// Runs and prints one try. Returns its CPU seconds and whether it found a violation.
+fn try_once(arguments: &Arguments, bug: Option<Bug>, try_seed: u64, trace: bool) -> (f64, bool) {
     let begin = cpu_of_this().unwrap_or_default();
-    let (found, steps) = search(arguments, bug, at);
+    let (found, steps) = search(arguments, bug, try_seed);
     let seconds = cpu_of_this().unwrap_or_default().saturating_sub(begin);
     let seconds = seconds.as_secs_f64();
     let Some((setup, found)) = found else {
-        println!("try {at}: nothing in {steps} steps, {seconds:.1} CPU seconds");
+        println!("try {try_seed}: no violation in {steps} steps, {seconds:.1} CPU seconds");
         return (seconds, false);
     };
-    let few = shrink(&setup, &found);
+    let shrunk = shrink(&setup, &found);
     println!(
-        "try {at}: {steps} steps, {seconds:.1} CPU seconds, {} actions, {} of them needed: {}",
+        "try {try_seed}: {steps} steps, {seconds:.1} CPU seconds, {} actions, shrunk to {}: {}",
         found.actions.len(),
-        few.actions.len(),
+        shrunk.actions.len(),
         found.what
     );
-    if tell {
-        for event in replay(&setup, &few.actions).events {
+    if trace {
+        for event in replay(&setup, &shrunk.actions).events {
             println!("  {event}");
         }
-        println!("  {}", few.what);
+        println!("  {}", shrunk.what);
     }
     (seconds, true)
 }
 
-/// Searches one after the other, in clusters that differ.
-fn search(arguments: &Arguments, bug: Option<Bug>, at: u64) -> (Option<(Setup, Found)>, u64) {
+/// Runs searches with varying cluster settings until one finds a violation. Also returns the total
+/// number of steps.
+fn search(arguments: &Arguments, bug: Option<Bug>, try_seed: u64) -> (Option<(Setup, Found)>, u64) {
     let strategy = match arguments.strategy {
-        Way::Walk => Strategy::Walk,
-        Way::Whole => Strategy::Whole,
-        Way::Local => Strategy::Local,
+        StrategyName::Walk => Strategy::Walk,
+        StrategyName::Whole => Strategy::Whole,
+        StrategyName::Local => Strategy::Local,
     };
     let mut steps = 0;
     for turn in 0..arguments.millions {
-        let seed = at * 1_000_000 + turn;
+        let seed = try_seed * 1_000_000 + turn;
         let setup = Setup {
             nodes: 5,
             window: [1, 4, 32][usize::try_from(seed % 3).unwrap_or(0)],
             message_bytes: [1, 100, 1 << 16, 1][usize::try_from(seed % 4).unwrap_or(0)],
-            contracts: !arguments.without_contracts,
+            contracts: !arguments.without_assertions,
             bug,
         };
         let mut search = Search::new(setup.clone(), strategy, seed);
-        let found = search.run(SEARCH);
+        let found = search.run(STEPS_PER_SEARCH);
         steps += search.steps();
         if let Some(found) = found {
             return (Some((setup, found)), steps);
@@ -157,15 +157,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tries_without_a_find_are_in_the_median() {
+    fn the_median_includes_tries_without_a_violation() {
         let tries = [(2.0, true), (40.0, false), (12.5, true), (30.0, true)];
         assert_eq!(
-            all_in_all(&tries),
-            "3 of 4 tries found something; median 12.5 CPU seconds (Kaplan-Meier)"
+            summary(&tries),
+            "3 of 4 tries found a violation; median 12.5 CPU seconds (Kaplan-Meier)"
         );
         assert_eq!(
-            all_in_all(&[(2.0, true), (40.0, false), (40.0, false)]),
-            "1 of 3 tries found something; median more than 40.0 CPU seconds (Kaplan-Meier)"
+            summary(&[(2.0, true), (40.0, false), (40.0, false)]),
+            "1 of 3 tries found a violation; median more than 40.0 CPU seconds (Kaplan-Meier)"
         );
     }
 }

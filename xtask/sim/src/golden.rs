@@ -1,16 +1,14 @@
-//! `bless`: writes the golden digests that `sim/tests/golden.rs` holds every build against.
+//! `bless`: rewrites the golden digests, which `sim/tests/integration/golden.rs` compares with the
+//! current build.
 
 use synod_sweep::golden::{PATH, digests};
 
-/// Renews the file.
-///
-/// # Errors
-/// When a run cannot be made, or the file cannot be written.
+/// Rewrites the file. Returns an error if a run fails or the file cannot be written.
 pub fn bless() -> Result<(), String> {
     let before = std::fs::read_to_string(PATH).unwrap_or_default();
     let after = digests()?;
     if before == after {
-        println!("{PATH} is as it was");
+        println!("{PATH} is unchanged");
         return Ok(());
     }
     let changed = after
@@ -18,6 +16,6 @@ pub fn bless() -> Result<(), String> {
         .filter(|line| !before.lines().any(|old| old == *line))
         .count();
     std::fs::write(PATH, &after).map_err(|error| format!("{PATH}: {error}"))?;
-    println!("{PATH}: {changed} lines are new; say in the commit why runs changed");
+    println!("{PATH}: {changed} lines changed; explain the change in the commit message");
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! Every state of small worlds of typed replicas, and what breaks in one of them: see
-//! [`synod_explore::worlds`].
+//! `model-check`: visits every state of small, bounded models of in-memory replicas, called worlds.
+//! See [`synod_explore::worlds`].
 
 use clap::{Args, ValueEnum};
 use synod_check::panics::caught;
@@ -8,136 +8,136 @@ use synod_explore::worlds::bounds::{Bounds, Judges, Plan, Reductions, WORLDS, Wo
 use synod_explore::worlds::{Counts, End, search};
 use synod_sweep::cost::cpu_of_this;
 
-use crate::diskless_bugs::without_disk;
+use crate::diskless_bugs;
 
-/// Which worlds, who judges, and how long.
+/// The arguments of `model-check`.
 #[derive(Args)]
 #[command(after_help = "\
 Examples:
-  cargo xtask worlds                                    every documented world of three replicas
-  cargo xtask worlds --world five                       a world of five replicas
-  cargo xtask worlds --world deep                       another, as deep as ten CPU minutes allow
-  cargo xtask worlds --world restart --bug accepted-before-fsync --judges agreement --tell
-  cargo xtask worlds --nodes 3 --campaigns 2 --asks 1 --no-reduction
+  cargo xtask model-check                    every predefined model of three replicas that completes
+  cargo xtask model-check --world five       a model of five replicas
+  cargo xtask model-check --world deep       a larger model, as deep as ten CPU minutes allow
+  cargo xtask model-check --world restart --bug accepted-before-fsync --checks agreement --trace
+  cargo xtask model-check --nodes 3 --campaigns 2 --writes 1 --no-reduction
 
-Messages are lost, doubled, reordered and late without a bound; all else is bounded by the world. A \
-                        search is breadth first, so what breaks is told by a shortest way. Exit 1 when \
-                        something breaks in honest code, a planted bug is not found, or a \
-                        world that should end does not.")]
+Messages can be lost, duplicated, reordered and delayed without limit; the model bounds everything \
+else. The search is breadth-first, so a counterexample is a shortest one. Exits with 1 if there is a \
+violation without an injected bug, if the injected bug is not found, or if a search that should \
+complete does not.")]
 pub struct Arguments {
-    /// Only this documented world [default: all of three replicas that end]
-    #[arg(long, value_name = "NAME", value_parser = named, conflicts_with = "nodes")]
+    /// Check only this predefined model [default: all of three replicas that complete]
+    #[arg(long, value_name = "NAME", value_parser = parse_world_name, conflicts_with = "nodes")]
     world: Option<String>,
-    /// The planted bug, see `synod bugs list` [default: none, honest code]
-    #[arg(long, value_name = "BUG", value_parser = without_disk)]
+    /// The bug to inject; see `synod bugs list` [default: none]
+    #[arg(long, value_name = "BUG", value_parser = diskless_bugs::parse)]
     bug: Option<Bug>,
-    /// Who judges; each also what those before judge
-    #[arg(long, value_enum, default_value_t = Who::Contracts)]
-    judges: Who,
-    /// Tell all states apart, and visit them all
+    /// The checks to run; each level includes the ones before it
+    #[arg(long, alias = "judges", value_enum, default_value_t = CheckLevel::Assertions)]
+    checks: CheckLevel,
+    /// Turn all state-space reductions off
     #[arg(long)]
     no_reduction: bool,
-    /// Tell apart what this reduction does not; can be given again
+    /// Turn this reduction off; can be repeated
     #[arg(long, value_enum, value_name = "REDUCTION")]
     without: Vec<Reduction>,
-    /// A world of so many replicas instead, of 2 campaigns and 1 ask
+    /// Check a custom model of this many replicas, with 2 campaigns and 1 write by default
     #[arg(long, value_parser = ["3", "5"])]
     nodes: Option<String>,
-    /// Campaigns, in place of the world's
+    /// Override the number of campaigns
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=8))]
     campaigns: Option<u8>,
-    /// New things that clients ask for, in place of the world's
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
-    asks: Option<u8>,
-    /// Of them, those that one replica is asked for
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
-    asks_each: Option<u8>,
-    /// Reads, in place of the world's
+    /// Override the number of client writes
+    #[arg(long, alias = "asks", value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
+    writes: Option<u8>,
+    /// Override how many of the writes one replica may receive
+    #[arg(long, alias = "asks-each", value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
+    writes_per_replica: Option<u8>,
+    /// Override the number of client reads
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
     reads: Option<u8>,
-    /// Heartbeats beside those of new leaders, in place of the world's
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
-    beats: Option<u8>,
-    /// Restarts, in place of the world's
+    /// Override the number of heartbeats, not counting the first of each leader
+    #[arg(long, alias = "beats", value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
+    heartbeats: Option<u8>,
+    /// Override the number of restarts
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
     restarts: Option<u8>,
-    /// Of them, those with a damaged log
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
-    damages: Option<u8>,
-    /// Bytes of values in a message, in place of the world's; 1 puts each on a page of its own
+    /// Override how many of the restarts find a corrupt log
+    #[arg(long, alias = "damages", value_name = "N", value_parser = clap::value_parser!(u8).range(..=8))]
+    corruptions: Option<u8>,
+    /// Override the bytes of values per message; 1 sends each value in its own message
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=65536))]
     message_bytes: Option<u32>,
-    /// CPU minutes of a world at most
+    /// The CPU time limit per model, in minutes
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     cpu_minutes: u64,
-    /// Memory of a search at most, as accounted for, in megabytes
+    /// The limit on the accounted memory of a search, in MiB
     #[arg(long, value_name = "MB", default_value_t = 2048, value_parser = clap::value_parser!(u64).range(16..=1_000_000))]
     memory: u64,
-    /// Print what happened on the way to what broke
-    #[arg(long)]
-    tell: bool,
+    /// Print the steps that lead to a violation
+    #[arg(long, alias = "tell")]
+    trace: bool,
 }
 
-/// [`Judges`], by name.
+/// The command-line name of a [`Judges`] value.
 #[derive(Clone, Copy, ValueEnum)]
-enum Who {
-    /// States are only counted
-    Nobody,
-    /// No two values are taken for chosen in a slot, and reads miss nothing
+enum CheckLevel {
+    /// Only count states
+    #[value(alias = "nobody")]
+    None,
+    /// No two values are committed in one slot, and no read is stale
     Agreement,
-    /// What is taken for chosen is, what is proposed is safe, what is said is true
-    Ledger,
-    /// The engine's contracts
-    Contracts,
+    /// Committed values are chosen, proposals are safe, and messages match their sender's state
+    #[value(alias = "ledger")]
+    Invariants,
+    /// The engine's own assertions
+    #[value(alias = "contracts")]
+    Assertions,
 }
 
-/// One of [`Reductions`], by name.
+/// The command-line name of a field of [`Reductions`].
 #[derive(Clone, Copy, ValueEnum)]
 enum Reduction {
-    /// The first replicas are the candidates
+    /// Only the lowest-numbered replicas campaign
     Candidates,
-    /// A canvass is granted at once
-    Canvass,
-    /// Without restarts, what is written is durable at once
+    /// A pre-vote is granted at once
+    #[value(alias = "canvass")]
+    PreVote,
+    /// When no restart is left, writes are durable at once
     Durable,
-    /// What changes nothing is not sent
+    /// Messages that have no effect are not sent
     Idle,
-    /// Refusals, and what is chosen, are told at once
+    /// Rejections and chosen values are delivered at once
     Answers,
-    /// What changes nothing any more is forgotten
+    /// Messages that can no longer have an effect are discarded
     Spent,
 }
 
-/// Searches the worlds.
-///
-/// # Errors
-/// When there is no such world or bug, something broke in honest code, the planted bug was not found,
-/// or a world was not visited to its end that has to be.
+/// Searches the selected models. The help text lists the conditions for an error.
 pub fn run(arguments: &Arguments) -> Result<(), String> {
     let bug = arguments.bug;
     let mut problems = Vec::new();
     let mut found = false;
-    for (name, bounds) in worlds(arguments) {
+    for (name, bounds) in selected_worlds(arguments) {
         if bounds.damages > bounds.restarts {
             return Err(format!(
-                "{name}: a log is damaged at a restart, so it takes `--restarts {}` at least",
+                "{name}: each corruption needs a restart; pass at least `--restarts {}`",
                 bounds.damages
             ));
         }
         let plan = Plan {
             bounds,
-            judges: match arguments.judges {
-                Who::Nobody => Judges::Nobody,
-                Who::Agreement => Judges::Agreement,
-                Who::Ledger => Judges::Ledger,
-                Who::Contracts => Judges::Contracts,
+            judges: match arguments.checks {
+                CheckLevel::None => Judges::Nobody,
+                CheckLevel::Agreement => Judges::Agreement,
+                CheckLevel::Invariants => Judges::Ledger,
+                CheckLevel::Assertions => Judges::Contracts,
             },
             bug,
             reductions: reductions(arguments),
             bytes_max: arguments.memory << 20,
         };
-        match caught(|| world(arguments, name, plan))
-            .map_err(|panic| format!("the search itself broke: {panic}"))?
+        match caught(|| search_world(arguments, name, plan))
+            .map_err(|panic| format!("the search itself panicked: {panic}"))?
         {
             End::Broken(_) if bug.is_some() => {
                 found = true;
@@ -147,13 +147,13 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
             End::Memory | End::Told
                 if bug.is_none() && World::named(name).is_none_or(|world| world.ends) =>
             {
-                problems.push(format!("{name}: not visited to its end"));
+                problems.push(format!("{name}: the search did not complete"));
             }
             End::Complete | End::Memory | End::Told => {}
         }
     }
     if bug.is_some() && !found {
-        problems.push("the planted bug was not found".to_owned());
+        problems.push("the injected bug was not found".to_owned());
     }
     match problems.as_slice() {
         [] => Ok(()),
@@ -161,29 +161,28 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     }
 }
 
-/// The name of a world.
-fn named(name: &str) -> Result<String, String> {
+fn parse_world_name(name: &str) -> Result<String, String> {
     let names: Vec<&str> = WORLDS.iter().map(|world| world.name).collect();
     if names.contains(&name) {
         Ok(name.to_owned())
     } else {
         Err(format!(
-            "no world is called {name}; there are {}",
+            "unknown model {name}; the models are {}",
             names.join(", ")
         ))
     }
 }
 
-/// The worlds that are meant, by name.
-fn worlds(arguments: &Arguments) -> Vec<(&'static str, Bounds)> {
+/// Returns the name and the bounds of each model that the arguments select.
+fn selected_worlds(arguments: &Arguments) -> Vec<(&'static str, Bounds)> {
     let mut worlds: Vec<(&'static str, Bounds)> = match (&arguments.world, &arguments.nodes) {
         (Some(name), _) => {
-            let world = World::named(name).expect("it is one of the names");
+            let world = World::named(name).expect("the parser has checked the name");
             vec![(world.name, world.bounds)]
         }
         (None, Some(nodes)) => {
             let nodes = if nodes == "5" { 5 } else { 3 };
-            vec![("a world", Bounds::new(nodes, 2, 1))]
+            vec![("custom", Bounds::new(nodes, 2, 1))]
         }
         (None, None) => {
             let three = WORLDS
@@ -195,13 +194,13 @@ fn worlds(arguments: &Arguments) -> Vec<(&'static str, Bounds)> {
     for (_, bounds) in &mut worlds {
         let set = |to: &mut u8, from: Option<u8>| *to = from.unwrap_or(*to);
         set(&mut bounds.campaigns, arguments.campaigns);
-        set(&mut bounds.asks, arguments.asks);
-        let each = arguments.asks_each.or(arguments.asks);
+        set(&mut bounds.asks, arguments.writes);
+        let each = arguments.writes_per_replica.or(arguments.writes);
         set(&mut bounds.asks_each, each);
         set(&mut bounds.reads, arguments.reads);
-        set(&mut bounds.beats, arguments.beats);
+        set(&mut bounds.beats, arguments.heartbeats);
         set(&mut bounds.restarts, arguments.restarts);
-        set(&mut bounds.damages, arguments.damages);
+        set(&mut bounds.damages, arguments.corruptions);
         bounds.message_bytes = arguments.message_bytes.unwrap_or(bounds.message_bytes);
     }
     worlds
@@ -216,7 +215,7 @@ fn reductions(arguments: &Arguments) -> Reductions {
     for without in &arguments.without {
         *match without {
             Reduction::Candidates => &mut reductions.candidates,
-            Reduction::Canvass => &mut reductions.canvass,
+            Reduction::PreVote => &mut reductions.canvass,
             Reduction::Durable => &mut reductions.durable,
             Reduction::Idle => &mut reductions.idle,
             Reduction::Answers => &mut reductions.answers,
@@ -226,25 +225,29 @@ fn reductions(arguments: &Arguments) -> Reductions {
     reductions
 }
 
-/// Searches a world, and tells what came of it.
-fn world(arguments: &Arguments, name: &str, plan: Plan) -> End {
+/// Searches one model and prints the result.
+fn search_world(arguments: &Arguments, name: &str, plan: Plan) -> End {
     let begin = cpu_of_this().unwrap_or_default();
     let seconds = || {
         let spent = cpu_of_this().unwrap_or_default().saturating_sub(begin);
         spent.as_secs_f64()
     };
     println!("{name}: {}", plan.bounds);
-    let most = arguments.cpu_minutes as f64 * 60.0;
-    let (end, counts) = search(plan, &mut |_| seconds() < most);
+    let max_seconds = arguments.cpu_minutes as f64 * 60.0;
+    let (end, counts) = search(plan, &mut |_| seconds() < max_seconds);
     println!("  {}", summary(&counts, seconds()));
-    let cut = format!("every state up to {} steps away was visited", counts.depth);
+    let visited = format!("visited every state within {} steps", counts.depth);
     match &end {
-        End::Complete => println!("  it ended: no state is left to expand"),
-        End::Memory => println!("  cut, for want of memory: {cut}"),
-        End::Told => println!("  cut, for want of time: {cut}"),
+        End::Complete => println!("  complete: visited every state"),
+        End::Memory => println!("  stopped at the memory limit: {visited}"),
+        End::Told => println!("  stopped at the time limit: {visited}"),
         End::Broken(broken) => {
-            println!("  broken after {} steps: {}", broken.way.len(), broken.what);
-            for step in broken.way.iter().filter(|_| arguments.tell) {
+            println!(
+                "  violation after {} steps: {}",
+                broken.way.len(),
+                broken.what
+            );
+            for step in broken.way.iter().filter(|_| arguments.trace) {
                 println!("    {step}");
             }
         }

@@ -1,5 +1,5 @@
-//! `published`: what the page of others' bugs says is so. Where it names a scenario, a check and a planted
-//! bug, that check fails there with that bug, in as many seeds as the page speaks of.
+//! `published-bugs`: verifies the manual's page on published bugs of other systems. Where a table
+//! row names scenarios, checks and injected bugs, those checks must detect those bugs there.
 
 use std::fs;
 
@@ -11,60 +11,65 @@ use synod_sweep::shelf;
 const PAGE: &str = "sim/docs/bugs-of-others.md";
 const SEEDS: u64 = 40;
 
-/// Some planted bugs, and where which checks find them.
+/// Each bug is detected in at least one of the scenarios, and each scenario detects at least one of
+/// the bugs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Claim {
-    places: Vec<Place>,
+    groups: Vec<ScenarioGroup>,
     bugs: Vec<String>,
 }
 
-/// Scenarios in which one of these checks fails.
+/// Scenarios, and the checks whose failure counts as a detection in them.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-struct Place {
+struct ScenarioGroup {
     scenarios: Vec<String>,
     checks: Vec<String>,
 }
 
-/// Runs what the page claims.
-///
-/// # Errors
-/// The claims that are not so.
+/// Runs every claim of the page, and returns an error that lists the false ones.
 pub fn run() -> Result<(), String> {
     let page = fs::read_to_string(PAGE).map_err(|error| format!("{PAGE}: {error}"))?;
-    let (mut pairs, mut wrong) = (0, Vec::new());
-    for Claim { places, bugs } in claims(&page) {
-        let mut idle = bugs.clone();
-        for Place { scenarios, checks } in &places {
+    let claims = parse_claims(&page);
+    if claims.is_empty() {
+        return Err(format!("{PAGE} has no claims in the expected format"));
+    }
+    let (mut detections, mut problems) = (0, Vec::new());
+    for Claim { groups, bugs } in claims {
+        let mut undetected = bugs.clone();
+        for ScenarioGroup { scenarios, checks } in &groups {
             for scenario in scenarios {
-                let mut finds = false;
+                let detections_before = detections;
                 for bug in &bugs {
-                    if fails(scenario, bug, checks)? {
-                        pairs += 1;
-                        finds = true;
-                        idle.retain(|other| other != bug);
+                    if is_detected(scenario, bug, checks)? {
+                        detections += 1;
+                        undetected.retain(|other| other != bug);
                     }
                 }
-                if !finds {
-                    wrong.push(format!(
-                        "{scenario} has no failure of {}",
-                        checks.join(", ")
-                    ));
+                if detections == detections_before {
+                    let checks = checks.join(", ");
+                    problems.push(format!("{scenario}: none of these checks failed: {checks}"));
                 }
             }
         }
-        wrong.extend(idle.iter().map(|bug| format!("{bug} is found nowhere")));
+        problems.extend(
+            undetected
+                .iter()
+                .map(|bug| format!("{bug} was not detected")),
+        );
     }
-    println!("{pairs} pairs of a scenario and a planted bug fail as {PAGE} says");
-    if wrong.is_empty() {
+    println!("{detections} pairs of a scenario and an injected bug fail as {PAGE} claims");
+    if problems.is_empty() {
         Ok(())
     } else {
-        let wrong = wrong.join("\n");
-        Err(format!("in {SEEDS} seeds, against {PAGE}:\n{wrong}"))
+        let problems = problems.join("\n");
+        Err(format!(
+            "claims of {PAGE} are false for {SEEDS} seeds:\n{problems}"
+        ))
     }
 }
 
-/// Whether one of these checks fails within the seeds.
-fn fails(scenario: &str, bug: &str, checks: &[String]) -> Result<bool, String> {
+/// Returns whether one of `checks` fails within [`SEEDS`] seeds of `scenario` with `bug` injected.
+fn is_detected(scenario: &str, bug: &str, checks: &[String]) -> Result<bool, String> {
     let settings = Settings {
         scenarios: vec![scenario.to_owned()],
         bug: Some(bug.to_owned()),
@@ -87,14 +92,16 @@ fn fails(scenario: &str, bug: &str, checks: &[String]) -> Result<bool, String> {
     Ok(false)
 }
 
-/// What stands in the last column of each row, as far as it names a scenario and a bug.
-fn claims(page: &str) -> Vec<Claim> {
+/// Parses the words in backticks in the third column of each table row. A word is a bug if one has
+/// that name, a scenario if it contains a slash, and otherwise a check. A scenario that follows a
+/// bug starts a new claim. Claims without a scenario or without a bug are dropped.
+fn parse_claims(page: &str) -> Vec<Claim> {
     let known = bugs("synod");
     let mut claims = Vec::new();
     for row in page.lines().filter(|line| line.starts_with('|')) {
-        let here = row.split('|').nth(3).unwrap_or_default();
+        let cell = row.split('|').nth(3).unwrap_or_default();
         let mut claim = Claim::default();
-        for word in here.split('`').skip(1).step_by(2) {
+        for word in cell.split('`').skip(1).step_by(2) {
             if known.iter().any(|card| card.name == word) {
                 claim.bugs.push(word.to_owned());
             } else if word.contains('/') {
@@ -102,22 +109,22 @@ fn claims(page: &str) -> Vec<Claim> {
                     claims.push(std::mem::take(&mut claim));
                 }
                 if claim
-                    .places
+                    .groups
                     .last()
-                    .is_none_or(|place| !place.checks.is_empty())
+                    .is_none_or(|group| !group.checks.is_empty())
                 {
-                    claim.places.push(Place::default());
+                    claim.groups.push(ScenarioGroup::default());
                 }
-                if let Some(place) = claim.places.last_mut() {
-                    place.scenarios.push(word.to_owned());
+                if let Some(group) = claim.groups.last_mut() {
+                    group.scenarios.push(word.to_owned());
                 }
-            } else if let Some(place) = claim.places.last_mut() {
-                place.checks.push(word.to_owned());
+            } else if let Some(group) = claim.groups.last_mut() {
+                group.checks.push(word.to_owned());
             }
         }
         claims.push(claim);
     }
-    claims.retain(|claim| !claim.places.is_empty() && !claim.bugs.is_empty());
+    claims.retain(|claim| !claim.groups.is_empty() && !claim.bugs.is_empty());
     claims
 }
 
@@ -126,26 +133,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_is_read_as_people_read_it() {
+    fn a_row_is_split_into_claims() {
         let row = "| X ([#1](a/b)) | It `fails`. | `storage/a`, `storage/b`: `ghost`; `safety/c`: \
                    `contract`, `panic`. Bugs `fsync-retry-trusted`, `commit-over-hole`. Later: \
                    `safety/d`: `ghost`. Bug `commit-on-nack`. Not yet: `safety/e` |";
         let words = |words: &[&str]| words.iter().map(ToString::to_string).collect::<Vec<_>>();
-        let place = |scenarios: &[&str], checks: &[&str]| Place {
+        let group = |scenarios: &[&str], checks: &[&str]| ScenarioGroup {
             scenarios: words(scenarios),
             checks: words(checks),
         };
         let first = Claim {
-            places: vec![
-                place(&["storage/a", "storage/b"], &["ghost"]),
-                place(&["safety/c"], &["contract", "panic"]),
+            groups: vec![
+                group(&["storage/a", "storage/b"], &["ghost"]),
+                group(&["safety/c"], &["contract", "panic"]),
             ],
             bugs: words(&["fsync-retry-trusted", "commit-over-hole"]),
         };
         let second = Claim {
-            places: vec![place(&["safety/d"], &["ghost"])],
+            groups: vec![group(&["safety/d"], &["ghost"])],
             bugs: words(&["commit-on-nack"]),
         };
-        assert_eq!(claims(row), [first, second]);
+        assert_eq!(parse_claims(row), [first, second]);
     }
 }

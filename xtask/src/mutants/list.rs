@@ -1,127 +1,121 @@
-//! A mutant in the committed list: where it is by content, and what becomes of that. A list outlives
-//! code that moves; an entry whose code is gone says so.
+//! The file format of a list of mutants. A mutant finds its place by text, not by line number, so
+//! it still applies after other code moves.
 
-use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::test_only_code::{close, masked};
+use super::rust_source::RustSource;
+use crate::workspace::read;
 
-/// The list, from the workspace's folder.
-pub const LIST: &str = "xtask/mutants/list.toml";
-
-/// One change of the engine.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+/// One change to the engine's source.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Mutant {
-    /// A hash of the seed and all below: the sample is those with the lowest.
+    /// A unique key. In the sample, it is a hash of the file name and the change.
     pub id: String,
-    /// From the workspace's folder.
+    /// The path from the workspace's root.
     pub file: String,
-    /// Its function, and what is done to it, as cargo-mutants calls it.
+    /// A description. In the sample, it is the name that cargo-mutants gives the mutant.
     pub name: String,
-    /// Whole lines that the file has once. Of a body: up to where it opens.
+    /// Text that occurs exactly once in the file. With `body`, it ends with a function's `{`.
     pub before: String,
-    /// What takes their place; of a body: what is between its braces.
+    /// The replacement for `before`. With `body`, the replacement for the text between the braces.
     pub after: String,
-    /// All of a function's body is replaced.
+    /// Whether the mutant replaces a whole function body.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub body: bool,
 }
 
-/// The committed list, in the order in which it is run.
+/// A list of mutants, in the order in which they are tried.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct List {
-    /// How it was drawn.
+    /// A description of how the sample was drawn.
     #[serde(default)]
     pub drawn: String,
-    /// The sample.
-    pub mutant: Vec<Mutant>,
+    /// A hash of the engine's source at the time that the sample was drawn.
+    #[serde(default)]
+    pub engine_hash: String,
+    #[serde(rename = "mutant")]
+    pub mutants: Vec<Mutant>,
 }
 
 impl List {
-    /// Reads a list.
-    ///
-    /// # Errors
-    /// When there is none, or it cannot be read.
     pub fn read(file: &Path) -> Result<Self, String> {
-        let wrong = |error: &dyn std::fmt::Display| format!("{}: {error}", file.display());
-        let text = fs::read_to_string(file).map_err(|error| wrong(&error))?;
-        toml::from_str(&text).map_err(|error| wrong(&error))
+        toml::from_str(&read(file)?).map_err(|error| format!("{}: {error}", file.display()))
     }
 }
 
 impl Mutant {
-    /// What is replaced in this text, and by what: no more than what differs. None when the code is
-    /// not there any more, or not once.
-    pub fn change(&self, text: &str) -> Option<(Range<usize>, &str)> {
-        let mut places = text.match_indices(&self.before);
-        let (start, _) = places.next()?;
-        if places.next().is_some() {
+    /// Returns the smallest range of `text` that the mutant replaces, and the replacement. Returns
+    /// `None` unless `before` occurs exactly once.
+    pub fn edit(&self, text: &str) -> Option<(Range<usize>, &str)> {
+        let mut matches = text.match_indices(&self.before);
+        let (start, _) = matches.next()?;
+        if matches.next().is_some() {
             return None;
         }
         let end = start + self.before.len();
         if self.body {
-            let close = close(masked(text).as_bytes(), end.checked_sub(1)?)?;
-            return Some((end..close, &self.after));
+            let functions = RustSource::parse(text).ok()?.functions;
+            let function = functions.into_iter().find(|it| it.body.start == end)?;
+            return Some((function.body, &self.after));
         }
         let (before, after) = (self.before.as_bytes(), self.after.as_bytes());
-        let same = |(one, two): &(&u8, &u8)| one == two;
-        let head = before.iter().zip(after).take_while(same).count();
-        let ends = before[head..].iter().rev().zip(after[head..].iter().rev());
-        let tail = ends.take_while(same).count();
-        let new = self.after.get(head..after.len() - tail)?;
-        Some((start + head..end - tail, new))
+        let is_equal = |(left, right): &(&u8, &u8)| left == right;
+        let prefix = before.iter().zip(after).take_while(is_equal).count();
+        let (before_rest, after_rest) = (before[prefix..].iter(), after[prefix..].iter());
+        let reversed = before_rest.rev().zip(after_rest.rev());
+        let suffix = reversed.take_while(is_equal).count();
+        let replacement = self.after.get(prefix..after.len() - suffix)?;
+        Some((start + prefix..end - suffix, replacement))
     }
 
-    /// The text with this change in it.
-    pub fn applied(&self, text: &str) -> Option<String> {
-        let (place, new) = self.change(text)?;
-        Some(format!(
-            "{}{new}{}",
-            &text[..place.start],
-            &text[place.end..]
-        ))
+    /// Returns `text` with the mutation applied.
+    pub fn apply(&self, text: &str) -> Option<String> {
+        let (range, replacement) = self.edit(text)?;
+        Some([&text[..range.start], replacement, &text[range.end..]].concat())
+    }
+
+    /// Returns whether the mutant applies to its file in the workspace at `root`.
+    pub fn applies(&self, root: &Path) -> bool {
+        read(&root.join(&self.file)).is_ok_and(|text| self.edit(&text).is_some())
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub mod tests {
     use super::*;
 
-    fn mutant(before: &str, after: &str, body: bool) -> Mutant {
-        let text = |text: &str| text.to_owned();
+    pub fn mutant(before: &str, after: &str, body: bool) -> Mutant {
         Mutant {
-            id: text("0"),
-            file: text("a.rs"),
-            name: text("a"),
-            before: text(before),
-            after: text(after),
+            before: before.to_owned(),
+            after: after.to_owned(),
             body,
+            ..Mutant::default()
         }
     }
 
     #[test]
-    fn what_is_there_once_is_changed() {
+    fn a_mutant_applies_only_to_text_that_occurs_once() {
         let text = "fn a() -> u8 {\n    b(\"}\") + 1\n}\nfn b() {}\n";
         assert_eq!(
-            mutant("+ 1", "- 1", false).applied(text).as_deref(),
+            mutant("+ 1", "- 1", false).apply(text).as_deref(),
             Some("fn a() -> u8 {\n    b(\"}\") - 1\n}\nfn b() {}\n")
         );
         assert_eq!(
-            mutant("fn a() -> u8 {", " 7 ", true)
-                .applied(text)
-                .as_deref(),
+            mutant("fn a() -> u8 {", " 7 ", true).apply(text).as_deref(),
             Some("fn a() -> u8 { 7 }\nfn b() {}\n")
         );
-        assert_eq!(mutant("+ 2", "- 2", false).applied(text), None);
-        assert_eq!(
-            mutant("fn", "", false).applied(text),
-            None,
-            "it is there twice"
-        );
+        assert_eq!(mutant("+ 2", "- 2", false).apply(text), None);
+        assert_eq!(mutant("fn", "", false).apply(text), None);
+    }
+
+    #[test]
+    fn the_list_of_model_written_bugs_parses() {
+        let file = crate::workspace::root().join("xtask/mutants/blind.toml");
+        assert!(!List::read(&file).unwrap().mutants.is_empty());
     }
 }

@@ -1,41 +1,40 @@
-//! What became of the mutants, and why those that survived did.
+//! The outcome of each mutant, stored as tab-separated lines, and the summary of all outcomes.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
-use serde::Deserialize;
 use synod_reports::table;
 
+use super::OUT;
 use super::list::{List, Mutant};
+use super::survivors::Survivors;
+use crate::workspace::write;
 
-/// Why each survivor survived.
-pub const SURVIVORS: &str = "xtask/mutants/survivors.toml";
-
-/// Who judges.
+/// The kind of test that should detect the mutants.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-pub enum Judge {
-    /// A sweep of the mix
+pub enum Detector {
+    /// A sweep of the default suite
     #[default]
     Sweep,
     /// The engine's own tests
     Tests,
 }
 
-/// What became of a mutant.
+/// The result of trying one mutant. With [`Detector::Tests`], the number of seeds is always 1.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Outcome {
-    /// By which check, at which seed of the sweep.
+    /// The name of the check or test that failed, and the number of seeds that it took.
     Killed(String, u64),
-    /// So many seeds passed.
+    /// The number of seeds that passed.
     Survived(u64),
-    /// It does not compile.
+    /// The mutant does not compile.
     Unbuildable,
 }
 
 impl Outcome {
-    fn line(&self, id: &str) -> String {
+    fn to_line(&self, id: &str) -> String {
         match self {
             Self::Killed(check, seeds) => format!("{id}\tkilled\t{seeds}\t{check}\n"),
             Self::Survived(seeds) => format!("{id}\tsurvived\t{seeds}\t-\n"),
@@ -43,180 +42,119 @@ impl Outcome {
         }
     }
 
-    fn parse(line: &str) -> Option<(String, Self)> {
-        let mut words = line.split('\t');
-        let id = words.next()?.to_owned();
-        let (what, seeds) = (words.next()?, words.next()?.parse().ok()?);
-        let check = words.next()?.to_owned();
-        Some((
-            id,
-            match what {
-                "killed" => Self::Killed(check, seeds),
-                "survived" => Self::Survived(seeds),
-                "unbuildable" => Self::Unbuildable,
-                _ => return None,
-            },
-        ))
+    fn from_line(line: &str) -> Option<(String, Self)> {
+        let [id, kind, seeds, check] = line.split('\t').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let outcome = match kind {
+            "killed" => Self::Killed(check.to_owned(), seeds.parse().ok()?),
+            "survived" => Self::Survived(seeds.parse().ok()?),
+            "unbuildable" => Self::Unbuildable,
+            _ => return None,
+        };
+        Some((id.to_owned(), outcome))
     }
 }
 
-/// All results of a judge.
+/// The outcomes for one detector. The default value is empty and is never stored.
+#[derive(Default)]
 pub struct Results {
-    /// By the mutant's id.
+    /// The outcomes by mutant id.
     pub outcomes: BTreeMap<String, Outcome>,
-    /// Where they are kept, if they are.
     file: Option<PathBuf>,
 }
 
-impl Results {
-    /// Those of a list that nobody keeps.
-    pub fn unkept() -> Self {
-        let outcomes = BTreeMap::new();
-        Self {
-            outcomes,
-            file: None,
-        }
-    }
+/// The totals of a summary.
+pub struct Counts {
+    /// The mutants that compiled and were killed or survived.
+    pub tried: usize,
+    /// The survivors that have no entry in `survivors.toml`.
+    pub unexplained: usize,
+}
 
-    /// Reads the results; none is as good as a file without lines.
-    ///
-    /// # Errors
-    /// The line that says nothing.
-    pub fn read(root: &Path, judge: Judge) -> Result<Self, String> {
-        let file = match judge {
-            Judge::Sweep => "xtask/mutants/sweep.tsv",
-            Judge::Tests => "xtask/mutants/tests.tsv",
-        };
-        let text = fs::read_to_string(root.join(file)).unwrap_or_default();
-        let parse = |line: &str| Outcome::parse(line).ok_or(format!("{file}: {line}"));
-        Ok(Self {
-            outcomes: text.lines().map(parse).collect::<Result<_, _>>()?,
-            file: Some(root.join(file)),
+impl Results {
+    fn file(root: &Path, detector: Detector) -> PathBuf {
+        root.join(OUT).join(match detector {
+            Detector::Sweep => "sweep.tsv",
+            Detector::Tests => "tests.tsv",
         })
     }
 
-    /// Prints and keeps what became of one.
-    ///
-    /// # Errors
-    /// When it cannot be written.
-    pub fn note(&mut self, list: &List, mutant: &Mutant, outcome: Outcome) -> Result<(), String> {
+    /// Reads the stored outcomes. A missing file has none.
+    pub fn read(root: &Path, detector: Detector) -> Result<Self, String> {
+        let file = Self::file(root, detector);
+        let text = fs::read_to_string(&file).unwrap_or_default();
+        let parse = |line: &str| {
+            Outcome::from_line(line).ok_or(format!("{}: invalid line: {line}", file.display()))
+        };
+        Ok(Self {
+            outcomes: text.lines().map(parse).collect::<Result<_, _>>()?,
+            file: Some(file),
+        })
+    }
+
+    /// Discards the stored outcomes of all detectors.
+    pub fn clear(root: &Path) -> Result<(), String> {
+        let mut detectors = Detector::value_variants().iter();
+        detectors.try_for_each(|detector| write(&Self::file(root, *detector), ""))
+    }
+
+    /// Prints and stores the outcome of `mutant`.
+    pub fn record(&mut self, mutant: &Mutant, outcome: Outcome) -> Result<(), String> {
         println!("{} {}: {outcome:?}", mutant.id, mutant.name);
         self.outcomes.insert(mutant.id.clone(), outcome);
         let Some(file) = &self.file else {
             return Ok(());
         };
-        // In the order of the list; what is not in it any more is dropped.
-        let line = |one: &Mutant| Some(self.outcomes.get(&one.id)?.line(&one.id));
-        let text: String = list.mutant.iter().filter_map(line).collect();
-        fs::write(file, text).map_err(|error| format!("{}: {error}", file.display()))
+        let lines = self.outcomes.iter().map(|(id, it)| it.to_line(id));
+        write(file, lines.collect::<String>())
     }
-}
 
-/// Why a survivor survived.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Class {
-    /// No run differs.
-    Equivalent,
-    /// What differs is how long something takes, or how much is sent, within what is promised.
-    Performance,
-    /// Runs differ where another guard, which is named, does the same work.
-    Guarded,
-    /// A change of behaviour that the sweep should see and does not.
-    Gap,
-}
-
-/// An explanation.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Survivor {
-    /// The mutant's.
-    pub id: String,
-    /// In a word.
-    pub class: Class,
-    /// In a sentence or two; of a gap, what would close it.
-    pub why: String,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Survivors {
-    #[serde(default)]
-    survivor: Vec<Survivor>,
-}
-
-/// Reads the explanations.
-///
-/// # Errors
-/// When they cannot be read.
-pub fn survivors(root: &Path) -> Result<Vec<Survivor>, String> {
-    let text = fs::read_to_string(root.join(SURVIVORS)).unwrap_or_default();
-    let read: Survivors = toml::from_str(&text).map_err(|error| format!("{SURVIVORS}: {error}"))?;
-    Ok(read.survivor)
-}
-
-/// Survivors without an explanation.
-pub fn unexplained<'a>(results: &'a Results, survivors: &[Survivor]) -> Vec<&'a str> {
-    let survived = |(_, outcome): &(&String, &Outcome)| matches!(outcome, Outcome::Survived(_));
-    let ids = results
-        .outcomes
-        .iter()
-        .filter(survived)
-        .map(|(id, _)| id.as_str());
-    ids.filter(|id| survivors.iter().all(|one| one.id != *id))
-        .collect()
-}
-
-/// Prints what became of all.
-///
-/// # Errors
-/// When more than one of twenty survived without an explanation.
-pub fn summary(list: &List, results: &Results, survivors: &[Survivor]) -> Result<(), String> {
-    let mut seeds = Vec::new();
-    let mut by_check: BTreeMap<&str, usize> = BTreeMap::new();
-    let (mut survived, mut unbuildable) = (Vec::new(), 0);
-    for one in &list.mutant {
-        match results.outcomes.get(&one.id) {
-            Some(Outcome::Killed(check, after)) => {
-                seeds.push(*after);
-                *by_check.entry(check).or_default() += 1;
+    /// Prints the kills by check, each survivor with its reason, and the totals.
+    pub fn print_summary(&self, list: &List, survivors: &Survivors) -> Counts {
+        let mut seeds_to_kill = Vec::new();
+        let mut kills_by_check: BTreeMap<&str, usize> = BTreeMap::new();
+        let (mut survived, mut unbuildable) = (Vec::new(), 0);
+        for mutant in &list.mutants {
+            match self.outcomes.get(&mutant.id) {
+                Some(Outcome::Killed(check, seeds)) => {
+                    seeds_to_kill.push(*seeds);
+                    *kills_by_check.entry(check).or_default() += 1;
+                }
+                Some(Outcome::Survived(seeds)) => survived.push((mutant, *seeds)),
+                Some(Outcome::Unbuildable) => unbuildable += 1,
+                None => {}
             }
-            Some(Outcome::Survived(after)) => survived.push((one, *after)),
-            Some(Outcome::Unbuildable) => unbuildable += 1,
-            None => {}
         }
-    }
-    seeds.sort_unstable();
-    let mut checks: Vec<_> = by_check.into_iter().collect();
-    checks.sort_by_key(|(check, count)| (std::cmp::Reverse(*count), *check));
-    let rows: Vec<_> = checks
-        .iter()
-        .map(|(check, count)| vec![(*check).to_owned(), count.to_string()])
-        .collect();
-    print!("{}", table::plain(&["killed by", "mutants"], &rows));
-    for (one, after) in &survived {
-        let told = survivors.iter().find(|survivor| survivor.id == one.id);
-        let told = told.map_or("NOT EXPLAINED".to_owned(), |survivor| {
-            format!("{:?}: {}", survivor.class, survivor.why)
-        });
+        let mut checks: Vec<_> = kills_by_check.into_iter().collect();
+        checks.sort_by_key(|(check, count)| (std::cmp::Reverse(*count), *check));
+        let rows: Vec<_> = checks
+            .iter()
+            .map(|(check, count)| vec![(*check).to_owned(), count.to_string()])
+            .collect();
+        print!("{}", table::plain(&["killed by", "mutants"], &rows));
+
+        let mut unexplained = 0;
+        for (mutant, seeds) in &survived {
+            let entry = survivors.find(mutant);
+            unexplained += usize::from(entry.is_none());
+            let reason = entry.map_or("NOT EXPLAINED".to_owned(), |entry| {
+                format!("{:?}: {}", entry.class, entry.why)
+            });
+            let Mutant { id, name, file, .. } = mutant;
+            println!("{id} {name} ({file}, {seeds} seeds): {reason}");
+        }
+
+        seeds_to_kill.sort_unstable();
+        let (killed, survived) = (seeds_to_kill.len(), survived.len());
+        let median = seeds_to_kill.get(killed / 2).copied().unwrap_or_default();
+        let tried = killed + survived;
         println!(
-            "{} {} ({}, {after} seeds): {told}",
-            one.id, one.name, one.file
+            "{} of {} mutants have a result: {killed} killed (median {median} seeds), {survived} \
+             survived ({unexplained} unexplained), {unbuildable} do not compile",
+            tried + unbuildable,
+            list.mutants.len(),
         );
+        Counts { tried, unexplained }
     }
-    let judged = seeds.len() + survived.len();
-    let open = unexplained(results, survivors).len();
-    println!(
-        "{} of {} mutants were run: {} killed (after {} seeds in the median), {} survived, \
-         {unbuildable} do not build; {open} of {judged} survived unexplained",
-        judged + unbuildable,
-        list.mutant.len(),
-        seeds.len(),
-        seeds.get(seeds.len() / 2).copied().unwrap_or_default(),
-        survived.len(),
-    );
-    if open * 20 > judged {
-        return Err("more than 5 % of the mutants survive, and nobody knows why".to_owned());
-    }
-    Ok(())
 }

@@ -1,228 +1,173 @@
-//! Builds mutants in a copy of the tree, and puts them on trial.
+//! Builds mutants in a copy of the working tree and tries them.
 //!
-//! All that compile together are in one build. Those that do not are tried one by one.
+//! All mutants that compile together share one build. Each other mutant gets a build of its own.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::channel;
 use std::thread;
 
 use serde_json::Value;
 
-use crate::cargo;
-
-use super::list::{List, Mutant};
+use super::list::Mutant;
 use super::results::{Outcome, Results};
-use super::sample::PLACES;
-use super::schemata::{blend, root as blended_root};
+use super::sample::MUTATED_PATHS;
 use super::trial::Trial;
+use super::{OUT, schemata};
+use crate::{cargo, workspace};
 
-/// The crate's root, where the choice is kept.
-const ROOT: &str = "engine/src/lib.rs";
+const CRATE_ROOT: &str = "engine/src/lib.rs";
 
-/// The copy of the tree, and what is built of it.
-pub struct Workshop<'a> {
-    root: PathBuf,
+/// A mutant and the number, from 1, that selects it at run time.
+type Numbered<'a> = (usize, &'a Mutant);
+
+/// A copy of the working tree, and the mutants to try in it.
+pub struct Runner<'a> {
+    root: &'a Path,
     tree: PathBuf,
     out: PathBuf,
-    /// Where mutants are, or could be: what one of these files calls is as little `const` as it is itself.
+    /// The files that have mutants or could have them. All of them lose their `const` functions,
+    /// because a `const` function cannot call one that has mutants.
     files: BTreeSet<String>,
-    list: &'a List,
+    mutants: Vec<Numbered<'a>>,
 }
 
-impl<'a> Workshop<'a> {
-    /// Makes the copy, or brings it up to date.
-    ///
-    /// # Errors
-    /// When a file cannot be read or written.
-    pub fn open(root: &Path, list: &'a List) -> Result<Self, String> {
-        let out = root.join("target/mutants");
-        let mut shop = Self {
-            root: root.to_owned(),
-            tree: out.join("tree"),
+impl<'a> Runner<'a> {
+    /// Creates or updates the copy of the working tree at `root`.
+    pub fn new(root: &'a Path, mutants: &[&'a Mutant]) -> Result<Self, String> {
+        let out = root.join(OUT);
+        let tree = out.join("tree");
+        let mut files = workspace::copy_tree(root, &tree)?;
+        files.retain(|file| {
+            file.ends_with(".rs") && MUTATED_PATHS.iter().any(|path| file.starts_with(path))
+        });
+        files.extend(mutants.iter().map(|mutant| mutant.file.clone()));
+        Ok(Self {
+            root,
+            tree,
             out,
-            files: list.mutant.iter().map(|one| one.file.clone()).collect(),
-            list,
-        };
-        let files = Command::new("git")
-            .args(["ls-files", "-co", "--exclude-standard", "-z"])
-            .current_dir(root)
-            .output()
-            .map_err(|error| format!("git ls-files: {error}"))?;
-        let files = String::from_utf8_lossy(&files.stdout).into_owned();
-        for file in files.split_terminator('\0') {
-            if let Ok(place) = fs::read_link(shop.root.join(file)) {
-                shop.link(file, &place)?;
-            } else if let Ok(bytes) = fs::read(shop.root.join(file)) {
-                shop.put(file, &bytes)?;
-                if PLACES.iter().any(|place| file.starts_with(place)) {
-                    shop.files.insert(file.to_owned());
-                }
-            }
-        }
-        Ok(shop)
+            files: files.into_iter().collect(),
+            mutants: (1..).zip(mutants.iter().copied()).collect(),
+        })
     }
 
-    /// Makes a file of the copy this; one that is that already keeps its time.
-    fn put(&self, file: &str, bytes: &[u8]) -> Result<(), String> {
-        let to = self.tree.join(file);
-        if fs::read(&to).is_ok_and(|old| old == bytes) {
-            return Ok(());
+    /// Tries every mutant and records its outcome. Returns an error if the tree does not build or
+    /// pass without a mutant.
+    pub fn run(&self, trial: &Trial, results: &mut Results) -> Result<(), String> {
+        let embedded = self.embed_mutants()?;
+        let programs = self.build(trial)?;
+        for file in self.files.iter().map(String::as_str).chain([CRATE_ROOT]) {
+            self.write_copy(file, &self.read_original(file)?)?;
         }
-        fs::create_dir_all(to.parent().unwrap_or(&to))
-            .and_then(|()| fs::write(&to, bytes))
-            .map_err(|error| format!("{file}: {error}"))
-    }
-
-    /// Makes a file of the copy a link to this place.
-    fn link(&self, file: &str, place: &Path) -> Result<(), String> {
-        let to = self.tree.join(file);
-        if fs::read_link(&to).is_ok_and(|old| old == place) {
-            return Ok(());
+        let baseline = trial.run(&self.tree, &programs, 0, &self.sweep_folder(0))?;
+        if !matches!(baseline, Outcome::Survived(_)) {
+            return Err(format!("the tree fails without a mutant: {baseline:?}"));
         }
-        fs::create_dir_all(to.parent().unwrap_or(&to))
-            .and_then(|()| symlink(place, &to))
-            .map_err(|error| format!("{file}: {error}"))
-    }
-
-    fn original(&self, file: &str) -> Result<String, String> {
-        fs::read_to_string(self.root.join(file)).map_err(|error| format!("{file}: {error}"))
-    }
-
-    /// Puts all of these on trial, and writes down each result.
-    ///
-    /// # Errors
-    /// When the tree does not build or pass without a mutant, or something cannot be started or
-    /// written.
-    pub fn judge(
-        &self,
-        chosen: &[&Mutant],
-        trial: &Trial,
-        results: &mut Results,
-    ) -> Result<(), String> {
-        let number = |one: &Mutant| self.list.mutant.iter().position(|other| one.id == other.id);
-        let numbered: Vec<_> = chosen
-            .iter()
-            .filter_map(|one| Some((number(one)? + 1, *one)))
-            .collect();
-        let (inside, made) = self.build_together(&numbered, trial)?;
-        let honest = trial.run(&self.tree, &made, 0, &self.folder(0))?;
-        if !matches!(honest, Outcome::Survived(_)) {
-            return Err(format!(
-                "the tree does not pass without a mutant: {honest:?}"
-            ));
-        }
-        let (together, alone): (Vec<_>, Vec<_>) =
-            numbered.iter().partition(|one| inside.contains(&one.0));
-        self.try_together(&together, &made, trial, results)?;
-        for (_, mutant) in alone {
-            let text = self.original(&mutant.file)?;
-            let Some(changed) = mutant.applied(&text) else {
-                println!(
-                    "{} is out of date: {} in {}",
-                    mutant.id, mutant.name, mutant.file
-                );
-                continue;
-            };
-            self.put(&mutant.file, changed.as_bytes())?;
-            let outcome = if self.errors()?.is_empty() {
-                let made = self.build(trial)?;
-                trial.run(&self.tree, &made, 0, &self.folder(0))?
-            } else {
-                Outcome::Unbuildable
-            };
-            self.put(&mutant.file, text.as_bytes())?;
-            results.note(self.list, mutant, outcome)?;
+        let mutants = self.mutants.iter().copied();
+        let (shared, separate): (Vec<_>, Vec<_>) =
+            mutants.partition(|(number, _)| embedded.contains(number));
+        self.try_shared_build(&shared, &programs, trial, results)?;
+        for (_, mutant) in separate {
+            results.record(mutant, self.try_separate_build(mutant, trial)?)?;
         }
         Ok(())
     }
 
-    /// As many at a time as there are processors.
-    fn try_together(
+    /// Embeds all mutants that compile together in the copy, and returns their numbers.
+    fn embed_mutants(&self) -> Result<BTreeSet<usize>, String> {
+        let crate_root = schemata::with_selector(&self.read_original(CRATE_ROOT)?);
+        self.write_copy(CRATE_ROOT, &crate_root)?;
+        let mut remaining = self.mutants.clone();
+        // Each round removes at least one mutant.
+        loop {
+            let mut copies = BTreeMap::new();
+            for file in &self.files {
+                let mut mutants = remaining.clone();
+                mutants.retain(|(_, mutant)| mutant.file == *file);
+                let schema = schemata::embed(&self.read_original(file)?, &mutants)
+                    .map_err(|error| format!("{file}: {error}"))?;
+                self.write_copy(file, &schema.text)?;
+                copies.insert(file.as_str(), schema.copies);
+            }
+            let errors = self.compile_errors()?;
+            if errors.is_empty() {
+                let copies = copies.into_values().flatten();
+                return Ok(copies.map(|(_, number)| number).collect());
+            }
+            let mutant_at = |(file, offset): &(String, usize)| {
+                let mut copies = copies.get(file.as_str())?.iter();
+                Some(copies.find(|(range, _)| range.contains(offset))?.1)
+            };
+            let broken: BTreeSet<usize> = errors.iter().filter_map(mutant_at).collect();
+            if broken.is_empty() {
+                return Err(format!(
+                    "the engine has compile errors outside any mutant: {errors:?}"
+                ));
+            }
+            println!("{} mutants do not compile with the others", broken.len());
+            remaining.retain(|(number, _)| !broken.contains(number));
+        }
+    }
+
+    /// Tries mutants that are embedded in `programs`, one per core at a time.
+    fn try_shared_build(
         &self,
-        numbered: &[&(usize, &Mutant)],
-        made: &[PathBuf],
+        mutants: &[Numbered<'_>],
+        programs: &[PathBuf],
         trial: &Trial,
         results: &mut Results,
     ) -> Result<(), String> {
         let next = AtomicUsize::new(0);
-        let (told, heard) = channel();
+        let (sender, receiver) = channel();
         thread::scope(|scope| {
             for worker in 0..thread::available_parallelism().map_or(1, usize::from) {
-                let (next, told) = (&next, told.clone());
+                let (next, sender, folder) = (&next, sender.clone(), self.sweep_folder(worker));
                 scope.spawn(move || {
                     while let Some((number, mutant)) =
-                        numbered.get(next.fetch_add(1, Ordering::Relaxed))
+                        mutants.get(next.fetch_add(1, Ordering::Relaxed))
                     {
-                        let outcome = trial.run(&self.tree, made, *number, &self.folder(worker));
-                        if told.send((*mutant, outcome)).is_err() {
+                        let outcome = trial.run(&self.tree, programs, *number, &folder);
+                        if sender.send((*mutant, outcome)).is_err() {
                             return;
                         }
                     }
                 });
             }
-            drop(told);
-            for (mutant, outcome) in heard {
+            drop(sender);
+            for (mutant, outcome) in receiver {
                 let outcome = outcome.map_err(|error| format!("{}: {error}", mutant.id))?;
-                results.note(self.list, mutant, outcome)?;
+                results.record(mutant, outcome)?;
             }
             Ok(())
         })
     }
 
-    /// Where one of those at work leaves its files.
-    fn folder(&self, worker: usize) -> PathBuf {
-        self.out.join("sweep").join(worker.to_string())
+    fn try_separate_build(&self, mutant: &Mutant, trial: &Trial) -> Result<Outcome, String> {
+        let original = self.read_original(&mutant.file)?;
+        let mutated = mutant.apply(&original);
+        let mutated = mutated.ok_or_else(|| format!("{} changed during the run", mutant.file))?;
+        self.write_copy(&mutant.file, &mutated)?;
+        let outcome = if self.compile_errors()?.is_empty() {
+            trial.run(&self.tree, &self.build(trial)?, 0, &self.sweep_folder(0))?
+        } else {
+            Outcome::Unbuildable
+        };
+        self.write_copy(&mutant.file, &original)?;
+        Ok(outcome)
     }
 
-    /// Builds all that compile together, and says which those are and what was made. The copy is as
-    /// it was afterwards.
-    fn build_together(
-        &self,
-        numbered: &[(usize, &Mutant)],
-        trial: &Trial,
-    ) -> Result<(BTreeSet<usize>, Vec<PathBuf>), String> {
-        self.put(ROOT, blended_root(&self.original(ROOT)?).as_bytes())?;
-        let mut left_out = BTreeSet::new();
-        let inside = loop {
-            let (mut copies, mut inside) = (BTreeMap::new(), BTreeSet::new());
-            for file in &self.files {
-                let those = numbered.iter().copied();
-                let those = those.filter(|(n, one)| one.file == *file && !left_out.contains(n));
-                let blend = blend(&self.original(file)?, &those.collect::<Vec<_>>());
-                self.put(file, blend.text.as_bytes())?;
-                inside.extend(blend.copies.iter().map(|(_, number)| *number));
-                copies.insert(file.as_str(), blend.copies);
-            }
-            let errors = self.errors()?;
-            if errors.is_empty() {
-                break inside;
-            }
-            let in_copy = |(file, at): &(String, usize)| {
-                let copies = copies.get(file.as_str())?;
-                copies
-                    .iter()
-                    .find(|(place, _)| place.contains(at))
-                    .map(|(_, number)| *number)
-            };
-            let blamed: BTreeSet<_> = errors.iter().filter_map(in_copy).collect();
-            if blamed.is_empty() {
-                return Err(format!(
-                    "no mutant is to blame that this does not compile: {errors:?}"
-                ));
-            }
-            println!("{} mutants do not compile with the others", blamed.len());
-            left_out.extend(blamed);
-        };
-        let made = self.build(trial)?;
-        for file in self.files.iter().map(String::as_str).chain([ROOT]) {
-            self.put(file, self.original(file)?.as_bytes())?;
-        }
-        Ok((inside, made))
+    fn read_original(&self, file: &str) -> Result<String, String> {
+        workspace::read(&self.root.join(file))
+    }
+
+    fn write_copy(&self, file: &str, text: &str) -> Result<(), String> {
+        workspace::write(&self.tree.join(file), text)
+    }
+
+    fn sweep_folder(&self, worker: usize) -> PathBuf {
+        self.out.join("sweep").join(worker.to_string())
     }
 
     fn cargo(&self, arguments: &[&str]) -> Command {
@@ -233,58 +178,44 @@ impl<'a> Workshop<'a> {
             .arg("--target-dir")
             .arg(self.out.join("build"))
             .current_dir(&self.tree)
-            // The commit of the checkout is not this tree's.
-            .env("GIT_CEILING_DIRECTORIES", &self.out);
+            // Hides the enclosing checkout, whose commit does not describe this tree.
+            .env("GIT_CEILING_DIRECTORIES", &self.out)
+            // Mutants often leave code unused, and those warnings would bury the results.
+            .env("CARGO_ENCODED_RUSTFLAGS", "--allow=warnings");
         cargo
     }
 
-    /// The places that the compiler complains of, in bytes: files from the workspace's folder.
-    fn errors(&self) -> Result<Vec<(String, usize)>, String> {
+    /// Returns the relative path and the byte offset of each compile error in the engine. An error
+    /// in a macro also gives the positions of the macro's calls.
+    fn compile_errors(&self) -> Result<Vec<(String, usize)>, String> {
         let output = self
             .cargo(&["check", "--package", "synod-engine"])
             .args(["--message-format", "json"])
-            .stderr(Stdio::null())
             .output()
             .map_err(|error| format!("cargo check: {error}"))?;
-        let mut places = Vec::new();
+        let mut positions = Vec::new();
         for line in String::from_utf8_lossy(&output.stdout).lines() {
             let line: Value = serde_json::from_str(line).map_err(|error| error.to_string())?;
-            if line["message"]["level"] == "error" {
-                let spans = line["message"]["spans"].as_array();
-                for span in spans.into_iter().flatten() {
-                    let mut span = span;
-                    while span.is_object() {
-                        let file = span["file_name"].as_str().unwrap_or_default();
-                        let at = span["byte_start"]
-                            .as_u64()
-                            .and_then(|at| at.try_into().ok());
-                        places.push((file.to_owned(), at.unwrap_or_default()));
-                        span = &span["expansion"]["span"];
-                    }
+            if line["message"]["level"] != "error" {
+                continue;
+            }
+            for mut span in line["message"]["spans"].as_array().into_iter().flatten() {
+                while span.is_object() {
+                    let file = span["file_name"].as_str().unwrap_or_default();
+                    let offset = span["byte_start"].as_u64().unwrap_or_default();
+                    positions.push((file.to_owned(), offset.try_into().unwrap_or_default()));
+                    span = &span["expansion"]["span"];
                 }
             }
         }
-        if places.is_empty() && !output.status.success() {
-            return Err("cargo check: it fails, and names no place".to_owned());
+        if positions.is_empty() && !output.status.success() {
+            return Err("cargo check failed without a source position".to_owned());
         }
-        Ok(places)
+        Ok(positions)
     }
 
-    /// The programs that the trial needs.
+    /// Builds the programs that `trial` runs, and returns their paths.
     fn build(&self, trial: &Trial) -> Result<Vec<PathBuf>, String> {
-        let output = self
-            .cargo(trial.made_by())
-            .args(["--message-format", "json-render-diagnostics"])
-            .output()
-            .map_err(|error| format!("cargo: {error}"))?;
-        if !output.status.success() {
-            return Err(String::from_utf8_lossy(&output.stderr).into_owned());
-        }
-        let told = String::from_utf8_lossy(&output.stdout).into_owned();
-        let program = |line| {
-            let told: Value = serde_json::from_str(line).ok()?;
-            Some(PathBuf::from(told["executable"].as_str()?))
-        };
-        Ok(told.lines().filter_map(program).collect())
+        cargo::build(&mut self.cargo(trial.build_arguments()))
     }
 }

@@ -1,70 +1,63 @@
-//! Draws the sample out of what cargo-mutants lists.
+//! Draws a random sample from the mutants that cargo-mutants lists.
 //!
-//! Each mutant has a hash of the seed and of what it changes; the lowest make the sample. So code that
-//! moves changes nothing in it, and a sample that is drawn again keeps those that are still there.
+//! The sample is the mutants with the lowest hashes of their file name and change. Drawing again
+//! after an edit therefore keeps most mutants of the unchanged code.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
 
-use crate::cargo;
+use super::list::{List, Mutant};
+use super::results::Results;
+use super::rust_source::covers;
+use super::survivors::{self, Survivors};
+use super::{OUT, test_only_code};
+use crate::{cargo, process, workspace};
 
-use super::list::{LIST, List, Mutant};
-use super::test_only_code::{beside_the_point, covers};
-
-/// How many are drawn.
-const SAMPLE: usize = 300;
-/// The seed of the sample.
+const SAMPLE_SIZE: usize = 300;
 const SEED: u64 = 20_250_101;
-/// Where mutants are drawn from.
-pub const PLACES: [&str; 4] = [
+
+/// The path prefixes of the files that are mutated.
+pub const MUTATED_PATHS: [&str; 4] = [
     "engine/src/roles/",
     "engine/src/replica/",
     "engine/src/outbox.rs",
     "engine/src/log/",
 ];
-/// What holds roles and files to their word, and does nothing else.
-const CONTRACTS: [&str; 2] = [
-    "engine/src/log/writer/lemmas.rs",
-    "engine/src/replica/lemmas.rs",
-];
-/// Functions that serve facts, digests, sums of memory, contracts, tests or planted bugs alone, and
-/// are asked for in other files.
-const ASIDE: [&str; 24] = [
-    "Archive::counts",
-    "Archive::files",
-    "Archive::holds_together",
-    "Desk::drain",
-    "Desk::is_empty",
-    "Elector::hears_quorum",
-    "Elector::is_fresh",
+
+/// The names of the modules that hold only injected bugs or assertions.
+const TEST_ONLY_MODULES: [&str; 2] = ["injected", "invariants"];
+
+/// Parts of the names of functions that other files call only for instrumentation events, digests,
+/// memory accounting, assertions, tests or injected bugs. [`test_only_code`] cannot find these,
+/// because it looks at one file at a time.
+const TEST_ONLY_FUNCTIONS: [&str; 16] = [
+    "::accounted_bytes",
+    "::assert_",
+    "::check_deadlines",
+    "::check_invariants",
     "Executor<M>::digest",
-    "Executor<M>::is_salted",
-    "Executor<M>::knows",
-    "Keeper::all_files",
-    "Keeper::holds_together",
-    "Ops::doomed",
+    "Executor<M>::has_session",
     "Outbox::is_empty",
-    "Outbox::is_untouched",
     "Outbox::len",
-    "Replica<M, P>::leads_at_its_promise",
-    "Replica<M, P>::stand",
-    "Scrubber::holds_together",
+    "PendingCommands::drain",
+    "PromiseWriter::all_files",
+    "Replica<M, P>::election_state",
     "Session::digest",
-    "Store::holds_together",
+    "SnapshotFiles::files",
+    "SnapshotFiles::is_retained",
     "Store::known_files",
     "Store::needs_snapshot",
-    "Store::wakes_in_time",
 ];
 
-/// A mutant, as cargo-mutants tells it.
+/// A mutant in the output of `cargo mutants --list --json`.
 #[derive(Deserialize)]
-struct Listed {
+struct Candidate {
     file: String,
+    /// `FILE:LINE:COLUMN: DESCRIPTION`.
     name: String,
     genre: String,
     replacement: String,
@@ -79,142 +72,163 @@ struct Function {
 
 #[derive(Deserialize)]
 struct Span {
-    start: Point,
-    end: Point,
+    start: Position,
+    end: Position,
 }
 
-/// Lines and columns count from 1.
+/// A line and a column in characters, both counted from 1.
 #[derive(Deserialize)]
-struct Point {
+struct Position {
     line: usize,
     column: usize,
 }
 
-/// Whether mutants of this file are drawn.
-fn is_drawn_from(file: &str) -> bool {
-    file.ends_with(".rs")
-        && !CONTRACTS.contains(&file)
-        && PLACES.iter().any(|place| file.starts_with(place))
+fn list_file(root: &Path) -> PathBuf {
+    root.join(OUT).join("list.toml")
 }
 
-/// Draws the sample and writes the list.
-///
-/// # Errors
-/// When cargo-mutants is not there, or its list cannot be read.
-pub fn draw(root: &Path) -> Result<(), String> {
-    let listed: Vec<Listed> = serde_json::from_slice(&listed()?)
-        .map_err(|error| format!("what cargo-mutants lists: {error}"))?;
-    let mut texts: BTreeMap<String, (String, Vec<Range<usize>>)> = BTreeMap::new();
-    let (mut found, mut spared) = (Vec::new(), 0);
-    for one in &listed {
-        if !is_drawn_from(&one.file) {
-            continue;
-        }
-        if !texts.contains_key(&one.file) {
-            let text = fs::read_to_string(root.join(&one.file))
-                .map_err(|error| format!("{}: {error}", one.file))?;
-            let spans = beside_the_point(&text);
-            texts.insert(one.file.clone(), (text, spans));
-        }
-        let (text, spans) = &texts[&one.file];
-        let span = offset(text, &one.span.start)..offset(text, &one.span.end);
-        let function = one
-            .function
-            .as_ref()
-            .map_or("", |f| f.function_name.as_str());
-        let aside = ASIDE.contains(&function) || function.ends_with("::accounted_bytes");
-        if aside || covers(spans, &span) {
-            spared += 1;
-        } else {
-            found.extend(entry(one, text, span));
+/// Reads the sample that [`draw`] wrote.
+pub fn read(root: &Path) -> Result<List, String> {
+    List::read(&list_file(root))
+        .map_err(|error| format!("{error}; draw a sample with `cargo xtask mutants --list`"))
+}
+
+/// Returns whether `sample` was drawn from the engine's current source.
+pub fn is_current(root: &Path, sample: &List) -> Result<bool, String> {
+    Ok(sample.engine_hash == engine_hash(root)?)
+}
+
+fn engine_hash(root: &Path) -> Result<String, String> {
+    let mut hash = Xxh3::new();
+    for file in workspace::files_below(&root.join("engine/src"), "rs")? {
+        hash.update(workspace::read(&file)?.as_bytes());
+    }
+    Ok(format!("{:016x}", hash.digest()))
+}
+
+/// Draws and writes the sample. Discards the stored results if the engine has changed, and warns of
+/// names in `survivors` and [`TEST_ONLY_FUNCTIONS`] that no longer exist.
+pub fn draw(root: &Path, survivors: &Survivors) -> Result<(), String> {
+    let candidates = list_candidates()?;
+    let mut mutants = production_mutants(root, &candidates)?;
+    for name in TEST_ONLY_FUNCTIONS {
+        if !candidates.iter().any(|it| it.function().contains(name)) {
+            eprintln!("warning: {}: no function matches `{name}`", file!());
         }
     }
-    found.sort_by(|one, two| one.id.cmp(&two.id));
+    for name in survivors.stale_names(&mutants) {
+        eprintln!("warning: {}: no mutant matches `{name}`", survivors::FILE);
+    }
+
     let drawn = format!(
-        "{SAMPLE} of {} mutants of {}, seed {SEED}; {spared} more change what is there for planted \
-         bugs and observers alone",
-        found.len(),
-        PLACES.join(", ")
+        "{} of the {} mutants of production code in {}, seed {SEED}",
+        SAMPLE_SIZE.min(mutants.len()),
+        mutants.len(),
+        MUTATED_PATHS.join(", ")
     );
-    found.truncate(SAMPLE);
     println!("{drawn}");
+    mutants.sort_by(|left, right| left.id.cmp(&right.id));
+    mutants.truncate(SAMPLE_SIZE);
     let list = List {
         drawn,
-        mutant: found,
+        engine_hash: engine_hash(root)?,
+        mutants,
     };
+    if !read(root).is_ok_and(|old| old.engine_hash == list.engine_hash) {
+        Results::clear(root)?;
+    }
     let text = toml::to_string_pretty(&list).map_err(|error| error.to_string())?;
-    fs::write(root.join(LIST), text).map_err(|error| format!("{LIST}: {error}"))
+    workspace::write(&list_file(root), text)
 }
 
-fn listed() -> Result<Vec<u8>, String> {
-    let output = cargo::command()
-        .args(["mutants", "--list", "--json", "--package", "synod-engine"])
-        .output()
-        .map_err(|error| format!("cargo mutants: {error}"))?;
-    if output.status.success() {
-        Ok(output.stdout)
-    } else {
-        Err(format!(
-            "`cargo install cargo-mutants` first? {}",
-            String::from_utf8_lossy(&output.stderr).trim()
-        ))
+fn list_candidates() -> Result<Vec<Candidate>, String> {
+    let arguments = ["mutants", "--list", "--json", "--package", "synod-engine"];
+    let json = process::stdout(cargo::command().args(arguments))
+        .map_err(|error| format!("{error}\nThis needs `cargo install cargo-mutants`."))?;
+    serde_json::from_str(&json).map_err(|error| format!("the output of cargo-mutants: {error}"))
+}
+
+/// Returns the candidates that change the behaviour of a production build.
+fn production_mutants(root: &Path, candidates: &[Candidate]) -> Result<Vec<Mutant>, String> {
+    let mut by_file: BTreeMap<&str, Vec<&Candidate>> = BTreeMap::new();
+    for candidate in candidates.iter().filter(|it| it.may_be_production_code()) {
+        by_file.entry(&candidate.file).or_default().push(candidate);
+    }
+    let mut mutants = Vec::new();
+    for (file, candidates) in by_file {
+        let text = workspace::read(&root.join(file))?;
+        let test_only = test_only_code::find(&text).map_err(|error| format!("{file}: {error}"))?;
+        for candidate in candidates {
+            let span = candidate.span.start.offset(&text)..candidate.span.end.offset(&text);
+            if !covers(&test_only, &span) {
+                mutants.extend(candidate.to_mutant(&text, span));
+            }
+        }
+    }
+    Ok(mutants)
+}
+
+impl Candidate {
+    fn function(&self) -> &str {
+        self.function.as_ref().map_or("", |it| &it.function_name)
+    }
+
+    fn may_be_production_code(&self) -> bool {
+        let mut modules = self.file.trim_end_matches(".rs").split('/');
+        let function = self.function();
+        MUTATED_PATHS.iter().any(|path| self.file.starts_with(path))
+            && !modules.any(|module| TEST_ONLY_MODULES.contains(&module))
+            && !TEST_ONLY_FUNCTIONS
+                .iter()
+                .any(|name| function.contains(name))
+    }
+
+    /// Converts the candidate, which replaces `span` of `text`. Extends `before` upwards line by
+    /// line until it is unique, and returns `None` if it never is.
+    fn to_mutant(&self, text: &str, span: Range<usize>) -> Option<Mutant> {
+        let body = self.genre == "FnValue";
+        let (mut start, end) = if body {
+            let brace = text[..span.start].rfind('{')?;
+            (line_start(text, brace), brace + 1)
+        } else {
+            let line_end = span.end + text[span.end..].find('\n').unwrap_or(0);
+            (line_start(text, span.start), line_end)
+        };
+        let is_specific =
+            |before: &str| text.matches(before).count() == 1 && (!body || before.contains("fn "));
+        while !is_specific(&text[start..end]) {
+            start = line_start(text, start.checked_sub(1)?);
+        }
+        let before = text[start..end].to_owned();
+        let after = if body {
+            format!(" {} ", self.replacement)
+        } else {
+            let (prefix, suffix) = (&text[start..span.start], &text[span.end..end]);
+            format!("{prefix}{}{suffix}", self.replacement)
+        };
+        let key = format!("{}\n{before}\n{after}", self.file);
+        Some(Mutant {
+            id: format!("{:08x}", xxh3_64_with_seed(key.as_bytes(), SEED) >> 32),
+            file: self.file.clone(),
+            name: self.name.splitn(4, ':').last()?.trim().to_owned(),
+            before,
+            after,
+            body,
+        })
     }
 }
 
-/// The place in bytes.
-fn offset(text: &str, point: &Point) -> usize {
-    let start: usize = text
-        .split_inclusive('\n')
-        .take(point.line - 1)
-        .map(str::len)
-        .sum();
-    let line = &text[start..];
-    start
-        + line
-            .char_indices()
-            .nth(point.column - 1)
-            .map_or(line.len(), |(at, _)| at)
-}
-
-/// The entry; none when nothing that the file has once tells where it is.
-fn entry(one: &Listed, text: &str, span: Range<usize>) -> Option<Mutant> {
-    let body = one.genre == "FnValue";
-    let (mut start, end, after) = if body {
-        let open = text[..span.start].rfind('{')?;
-        (
-            line_of(text, open),
-            open + 1,
-            format!(" {} ", one.replacement),
-        )
-    } else {
-        let end = span.end + text[span.end..].find('\n').unwrap_or(0);
-        (line_of(text, span.start), end, String::new())
-    };
-    let first = start;
-    while text.matches(&text[start..end]).count() > 1 || (body && !text[start..end].contains("fn "))
-    {
-        start = line_of(text, start.checked_sub(1)?);
+impl Position {
+    /// Returns the byte offset of this position in `text`.
+    fn offset(&self, text: &str) -> usize {
+        let earlier_lines = text.split_inclusive('\n').take(self.line - 1);
+        let start: usize = earlier_lines.map(str::len).sum();
+        let character = text[start..].char_indices().nth(self.column - 1);
+        character.map_or(text.len(), |(offset, _)| start + offset)
     }
-    let after = if body {
-        after
-    } else {
-        let (head, tail) = (&text[start..span.start], &text[span.end..end]);
-        debug_assert!(start <= first);
-        format!("{head}{}{tail}", one.replacement)
-    };
-    let before = text[start..end].to_owned();
-    let key = format!("{}\n{before}\n{after}", one.file);
-    Some(Mutant {
-        id: format!("{:016x}", xxh3_64_with_seed(key.as_bytes(), SEED))[..8].to_owned(),
-        file: one.file.clone(),
-        name: one.name.splitn(4, ':').last()?.trim().to_owned(),
-        before,
-        after,
-        body,
-    })
 }
 
-/// Where the line begins that this is in.
-fn line_of(text: &str, at: usize) -> usize {
-    text[..at].rfind('\n').map_or(0, |end| end + 1)
+/// Returns the offset of the start of the line that contains `offset`.
+fn line_start(text: &str, offset: usize) -> usize {
+    text[..offset].rfind('\n').map_or(0, |newline| newline + 1)
 }

@@ -1,378 +1,221 @@
-//! Rust text, as far as it takes to find out what in it is there for planted bugs and observers
-//! alone: a mutant of that changes nothing that honest code does.
+//! Finds the parts of an engine file that serve only injected bugs, assertions and instrumentation
+//! events. Mutating them would not change a production build, so the sample leaves them out.
 
 use std::ops::Range;
 
-/// The text with blanks in place of comments, strings and characters, byte for byte as long.
-pub fn masked(text: &str) -> String {
-    let bytes = text.as_bytes();
-    let mut out = bytes.to_vec();
-    let mut at = 0;
-    while at < bytes.len() {
-        let end = match bytes[at] {
-            b'/' if bytes[at..].starts_with(b"//") => text[at..]
-                .find('\n')
-                .map_or(text.len(), |length| at + length),
-            b'"' => quoted(bytes, at),
-            b'\'' if bytes.get(at + 1) == Some(&b'\\') || bytes.get(at + 2) == Some(&b'\'') => {
-                quoted(bytes, at)
-            }
-            _ => {
-                at += 1;
-                continue;
-            }
-        };
-        out[at..end]
-            .iter_mut()
-            .filter(|byte| **byte != b'\n')
-            .for_each(|byte| *byte = b' ');
-        at = end;
-    }
-    String::from_utf8_lossy(&out).into_owned()
-}
+use syn::visit::{self, Visit};
+use syn::{BinOp, Expr, Lit, Pat, Stmt, UnOp};
 
-/// Behind a string or a character that begins here.
-fn quoted(bytes: &[u8], start: usize) -> usize {
-    let mut at = start + 1;
-    while at < bytes.len() && bytes[at] != bytes[start] {
-        at += if bytes[at] == b'\\' { 2 } else { 1 };
-    }
-    (at + 1).min(bytes.len())
-}
+use super::rust_source::{RustSource, contains, covers, span};
 
-/// Where the bracket closes that opens here.
-pub fn close(masked: &[u8], open: usize) -> Option<usize> {
-    let mut depth = 0usize;
-    for (at, byte) in masked.iter().enumerate().skip(open) {
-        match byte {
-            b'(' | b'[' | b'{' => depth += 1,
-            b')' | b']' | b'}' => {
-                depth = depth.checked_sub(1)?;
-                if depth == 0 {
-                    return Some(at);
-                }
-            }
-            _ => {}
-        }
-    }
-    None
-}
-
-/// The first of these characters from here on that is in no bracket, or the bracket that ends all.
-fn until(masked: &[u8], from: usize, stop: &[u8]) -> Option<usize> {
-    let mut at = from;
-    while let Some(byte) = masked.get(at) {
-        if stop.contains(byte) {
-            return Some(at);
-        }
-        match byte {
-            b'(' | b'[' | b'{' => at = close(masked, at)?,
-            b')' | b']' | b'}' => return Some(at),
-            _ => {}
-        }
-        at += 1;
-    }
-    None
-}
-
-/// The places where this name stands as a word.
-fn words<'a>(masked: &'a str, name: &'a str) -> impl Iterator<Item = usize> + 'a {
-    let part = |byte: Option<&u8>| byte.is_some_and(|b| b.is_ascii_alphanumeric() || *b == b'_');
-    masked
-        .match_indices(name)
-        .map(|(at, _)| at)
-        .filter(move |at| {
-            let bytes = masked.as_bytes();
-            !part(at.checked_sub(1).and_then(|before| bytes.get(before)))
-                && !part(bytes.get(at + name.len()))
-        })
-}
-
-/// A function: its name, its documentation and signature, and its body.
-struct Function<'a> {
-    name: &'a str,
-    head: Range<usize>,
-    body: Range<usize>,
-}
-
-fn functions(masked: &str) -> Vec<Function<'_>> {
-    let bytes = masked.as_bytes();
-    let one = |at: usize| {
-        let name = masked[at + 3..]
-            .split(|c: char| !c.is_alphanumeric() && c != '_')
-            .next()?;
-        let open = until(bytes, at, b"{;").filter(|open| bytes[*open] == b'{')?;
-        let line = masked[..at].rfind('\n').map_or(0, |end| end + 1);
-        Some(Function {
-            name,
-            head: line..open,
-            body: open..close(bytes, open)?,
-        })
-    };
-    words(masked, "fn")
-        .filter(|at| bytes.get(at + 2) == Some(&b' '))
-        .filter_map(one)
-        .collect()
-}
-
-/// The braces of the innermost function that all of this is in.
-pub fn body_around(text: &str, one: &Range<usize>) -> Option<Range<usize>> {
-    let masked = masked(text);
-    let bodies = functions(&masked).into_iter().map(|function| function.body);
-    bodies
-        .filter(|body| body.start < one.start && one.end <= body.end)
-        .max_by_key(|body| body.start)
-}
-
-/// What is there for planted bugs and for observers: what a bug makes of a guard, what happens only
-/// then, the arguments of contracts and facts, and names that serve nothing else.
-pub fn beside_the_point(text: &str) -> Vec<Range<usize>> {
-    let masked = masked(text);
-    let mut found = arguments_of_hooks(&masked);
-    let functions = functions(&masked);
-    for function in &functions {
-        let docs = text[..function.head.start].lines().rev();
-        let docs: Vec<_> = docs
-            .take_while(|line| line.trim_start().starts_with("//"))
-            .collect();
-        let docs = docs
-            .iter()
-            .rev()
-            .map(|line| line.trim().trim_start_matches('/').trim());
-        let docs = docs.collect::<Vec<_>>().join(" ");
-        let said = ["only a mutant", "Only planted bugs", "a mutant gives"];
-        if said.iter().any(|words| docs.contains(words)) {
-            found.push(function.head.start..function.body.end);
-        }
-    }
-    loop {
-        let names = functions.iter().flat_map(|function| {
-            let private = masked[function.head.clone()]
-                .trim_start()
-                .starts_with("fn ");
-            let whole = function.head.start..function.body.end;
-            let own = private.then(|| (function.name, whole.clone(), 0..masked.len()));
-            lets(&masked, function).into_iter().chain(own)
-        });
-        let serve_nothing_else = |(name, at, scope): &(&str, Range<usize>, Range<usize>)| {
-            let mut uses = words(&masked[scope.clone()], name)
-                .map(|place| place + scope.start)
-                .filter(|place| !at.contains(place))
-                .peekable();
-            uses.peek().is_some() && uses.all(|place| covers(&found, &(place..place + 1)))
-        };
-        let new: Vec<_> = names
-            .filter(serve_nothing_else)
-            .map(|(_, at, _)| at)
-            .filter(|at| !covers(&found, at))
-            .collect();
-        if new.is_empty() {
-            return found;
-        }
-        found.extend(new);
-    }
-}
-
-/// Whether one of the spans holds all of this one.
-pub fn covers(spans: &[Range<usize>], one: &Range<usize>) -> bool {
-    spans
+/// Returns the byte ranges of:
+///
+/// - calls of `contract!` and `fact`;
+/// - the buggy value in `flip(bug, correct, buggy)`;
+/// - the condition and block of an `if` that is only taken when a bug is injected;
+/// - variables and private functions that are used only in these ranges.
+pub fn find(text: &str) -> Result<Vec<Range<usize>>, String> {
+    let source = RustSource::parse(text)?;
+    let mut finder = Finder::default();
+    finder.visit_file(&source.syntax);
+    let (mut found, mut definitions) = (finder.found, finder.variables);
+    let private_functions = source.functions.iter().filter(|it| it.is_private);
+    definitions.extend(private_functions.map(|function| Definition {
+        name: function.name.clone(),
+        span: function.span.clone(),
+        scope: 0..text.len(),
+    }));
+    // Each definition that is found can make further ones test-only.
+    while let Some(index) = definitions
         .iter()
-        .any(|span| span.start <= one.start && one.end <= span.end)
-}
-
-/// The names that a function gives to values, each with its statement, and where it can be used.
-fn lets<'a>(
-    masked: &'a str,
-    function: &Function<'_>,
-) -> Vec<(&'a str, Range<usize>, Range<usize>)> {
-    let body = &masked[function.body.clone()];
-    let one = |at: usize| {
-        let start = function.body.start + at;
-        let rest = &masked[start + 4..];
-        let name = rest
-            .split(|c: char| !c.is_alphanumeric() && c != '_')
-            .next()?;
-        let plain = rest[name.len()..].trim_start().starts_with(['=', ':']);
-        let end = until(masked.as_bytes(), start, b";")?;
-        (plain && !name.is_empty()).then_some((name, start..end, end..function.body.end))
-    };
-    words(body, "let")
-        .filter(|at| body[*at..].starts_with("let "))
-        .filter_map(one)
-        .collect()
-}
-
-/// What hooks are asked, as far as it says nothing of honest code, and what follows only if a bug
-/// is planted.
-fn arguments_of_hooks(masked: &str) -> Vec<Range<usize>> {
-    let bytes = masked.as_bytes();
-    let mut found = Vec::new();
-    for hook in ["contract!(", ".fact("] {
-        for (at, _) in masked.match_indices(hook) {
-            let open = at + hook.len() - 1;
-            found.extend(close(bytes, open).map(|end| at..end));
-        }
+        .position(|definition| definition.is_used_only_in(&found, &source))
+    {
+        found.push(definitions.swap_remove(index).span);
     }
-    for (at, _) in masked.match_indices(".flip(") {
-        let open = at + ".flip".len();
-        let commas = |from: usize| until(bytes, from, b",").map(|comma| comma + 1);
-        let (Some(end), Some(honest)) = (close(bytes, open), commas(open + 1)) else {
-            continue;
-        };
-        let Some(mutant) = commas(honest) else {
-            continue;
-        };
-        found.push(mutant..end);
-        let start = receiver(bytes, at);
-        let negated = masked[..start].trim_end().ends_with('!');
-        let never = match masked[honest..mutant - 1].trim() {
-            "false" => !negated,
-            "true" => negated,
-            _ => false,
-        };
-        if never {
-            found.extend(named(masked, start, end));
-            found.extend(only_if(masked, start, end));
-        }
-    }
-    found
+    Ok(found)
 }
 
-/// Where the expression starts whose method is called here.
-fn receiver(bytes: &[u8], dot: usize) -> usize {
-    let mut start = dot;
-    loop {
-        let word = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_';
-        let end = start
-            - bytes[..start]
-                .iter()
-                .rev()
-                .take_while(|b| b.is_ascii_whitespace())
-                .count();
-        let name = bytes[..end]
-            .iter()
-            .rev()
-            .take_while(|byte| word(byte))
-            .count();
-        start = end - name;
-        let before = bytes[..start].trim_ascii_end();
-        if before.last() != Some(&b'.') {
-            return start;
-        }
-        start = before.len() - 1;
+/// A `let` statement or a private function.
+struct Definition {
+    name: String,
+    span: Range<usize>,
+    /// The range in which the name can be used.
+    scope: Range<usize>,
+}
+
+impl Definition {
+    /// Returns whether the name is used, and only within `ranges`.
+    fn is_used_only_in(&self, ranges: &[Range<usize>], source: &RustSource) -> bool {
+        let identifiers = source.identifiers.iter();
+        let mut uses = identifiers
+            .filter(|identifier| *identifier == &self.name)
+            .map(span)
+            .filter(|used| contains(&self.scope, used) && !contains(&self.span, used))
+            .peekable();
+        uses.peek().is_some() && uses.all(|used| covers(ranges, &used))
     }
 }
 
-/// The blocks that hang on the name that this call, which says no, gives its answer.
-fn named(masked: &str, start: usize, end: usize) -> Vec<Range<usize>> {
-    let bytes = masked.as_bytes();
-    let behind = end + 1;
-    let statement = masked[..start]
-        .rfind([';', '{', '}'])
-        .map_or(0, |at| at + 1);
-    let before = masked[statement..start].trim();
-    let name = before
-        .strip_prefix("let ")
-        .and_then(|rest| rest.strip_suffix('='))
-        .filter(|_| masked[behind..].starts_with(';'));
-    let Some(name) = name else {
-        return Vec::new();
-    };
-    let scope = until(bytes, behind, b"").unwrap_or(masked.len());
-    let condition = format!("if {} {{", name.trim());
-    let block = |(at, _)| {
-        let open = behind + at + condition.len() - 1;
-        Some(behind + at..close(bytes, open)?)
-    };
-    masked[behind..scope]
-        .match_indices(&condition)
-        .filter_map(block)
-        .collect()
+#[derive(Default)]
+struct Finder {
+    found: Vec<Range<usize>>,
+    variables: Vec<Definition>,
+    /// The variables in scope, each with its value in a build without bugs, if that is constant.
+    constants: Vec<(String, Option<bool>)>,
 }
 
-/// The condition that this call, which says no, is a part of, and the block that hangs on it.
-fn only_if(masked: &str, start: usize, end: usize) -> Option<Range<usize>> {
-    let bytes = masked.as_bytes();
-    let open = until(bytes, end + 1, b"{;").filter(|open| bytes[*open] == b'{')?;
-    let condition = words(&masked[..start], "if").last()?;
-    let part = &masked[condition..start];
-    let whole = !part.contains([';', '}']) && !part.contains("=>");
-    (whole && !masked[condition..open].contains("||")).then_some(condition..close(bytes, open)?)
+impl Finder {
+    /// Returns the value of `condition` if it is constant when no bug is injected.
+    fn value_without_bugs(&self, condition: &Expr) -> Option<bool> {
+        match condition {
+            Expr::MethodCall(call) => match flip_arguments(call)? {
+                (Expr::Lit(correct), _) => match &correct.lit {
+                    Lit::Bool(correct) => Some(correct.value),
+                    _ => None,
+                },
+                _ => None,
+            },
+            Expr::Paren(inner) => self.value_without_bugs(&inner.expr),
+            Expr::Unary(not) if matches!(not.op, UnOp::Not(_)) => {
+                self.value_without_bugs(&not.expr).map(|value| !value)
+            }
+            Expr::Binary(and) if matches!(and.op, BinOp::And(_)) => {
+                let sides = [&and.left, &and.right].map(|side| self.value_without_bugs(side));
+                sides.contains(&Some(false)).then_some(false)
+            }
+            Expr::Path(variable) => {
+                let mut innermost_first = self.constants.iter().rev();
+                innermost_first
+                    .find(|(name, _)| variable.path.is_ident(name))?
+                    .1
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns the correct and the buggy value if `call` is `flip(bug, correct, buggy)` or a variant.
+fn flip_arguments(call: &syn::ExprMethodCall) -> Option<(&Expr, &Expr)> {
+    let is_flip = call.method.to_string().starts_with("flip") && call.args.len() == 3;
+    is_flip.then(|| (&call.args[1], &call.args[2]))
+}
+
+impl Visit<'_> for Finder {
+    fn visit_macro(&mut self, call: &syn::Macro) {
+        if call
+            .path
+            .segments
+            .last()
+            .is_some_and(|it| it.ident == "contract")
+        {
+            self.found.push(span(call));
+        }
+    }
+
+    fn visit_expr_method_call(&mut self, call: &syn::ExprMethodCall) {
+        if call.method == "fact" {
+            self.found.push(span(&call.args));
+        } else if let Some((_, buggy)) = flip_arguments(call) {
+            self.found.push(span(buggy));
+        }
+        visit::visit_expr_method_call(self, call);
+    }
+
+    fn visit_expr_if(&mut self, branch: &syn::ExprIf) {
+        if self.value_without_bugs(&branch.cond) == Some(false) {
+            let range = span(&branch.cond).start..span(&branch.then_branch).end;
+            self.found.push(range);
+        }
+        visit::visit_expr_if(self, branch);
+    }
+
+    fn visit_block(&mut self, block: &syn::Block) {
+        let outer_constants = self.constants.len();
+        let block_end = block.brace_token.span.close().byte_range().start;
+        for statement in &block.stmts {
+            self.visit_stmt(statement);
+            let Stmt::Local(local) = statement else {
+                continue;
+            };
+            let pattern = match &local.pat {
+                Pat::Type(typed) => &typed.pat,
+                pattern => pattern,
+            };
+            if let (Pat::Ident(variable), Some(value)) = (pattern, &local.init)
+                && variable.mutability.is_none()
+            {
+                let (name, span) = (variable.ident.to_string(), span(local));
+                let constant = self.value_without_bugs(&value.expr);
+                self.constants.push((name.clone(), constant));
+                let scope = span.end..block_end;
+                self.variables.push(Definition { name, span, scope });
+            }
+        }
+        self.constants.truncate(outer_constants);
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Whether each part of the text between two at signs is beside the point.
-    fn spared(text: &str) -> Vec<bool> {
+    /// Returns, for each part of `text` between two `@` signs, whether it is test-only.
+    fn test_only(text: &str) -> Vec<bool> {
         let parts: Vec<&str> = text.split('@').collect();
-        let spans = beside_the_point(&parts.concat());
+        let ranges = find(&parts.concat()).unwrap();
         let ends = parts.iter().scan(0, |end, part| {
             *end += part.len();
             Some(*end)
         });
         let ends: Vec<usize> = ends.collect();
         ends.chunks_exact(2)
-            .map(|pair| covers(&spans, &(pair[0]..pair[1])))
+            .map(|pair| covers(&ranges, &(pair[0]..pair[1])))
             .collect()
     }
 
     #[test]
-    fn masks_keep_their_length() {
-        let text = "a(\"}\\\"\", '}', 'x') // {\n'a b";
-        let mask = masked(text);
-        assert_eq!(mask.len(), text.len());
-        assert!(!mask.contains('}') && mask.contains("'a b"), "{mask}");
-    }
-
-    #[test]
-    fn what_a_bug_makes_of_a_guard_is_spared_and_the_guard_is_not() {
+    fn the_buggy_value_of_a_guard_is_test_only_and_the_correct_value_is_not() {
         assert_eq!(
-            spared("fn a() { if probe.flip(Bug::A, @a < b@, @a > b@) { @c + d@ } }"),
+            test_only("fn a() { if probe.flip(Bug::A, @a < b@, @a > b@) { @c + d@ } }"),
             [false, true, false]
         );
         assert_eq!(
-            spared("fn a() { let b = self.probe.flip(B, @a < b@, true); @b@ }"),
+            test_only("fn a() { let b = self.probe.flip(B, @a < b@, true); @b@ }"),
             [false, false]
         );
     }
 
     #[test]
-    fn what_only_a_bug_does_is_spared() {
+    fn a_branch_that_only_a_bug_takes_is_test_only() {
         assert_eq!(
-            spared("fn a() { if @a + b@ && !self\n.probe\n.flip(A, true, x) { @a < b@ } @a - b@ }"),
+            test_only("fn a() { if @a + b@ && !self.probe.flip(A, true, x) { @a < b@ } @a - b@ }"),
             [true, true, false]
         );
         assert_eq!(
-            spared("fn a() { if probe.flip(A, false, x) || y { @a < b@ } }"),
+            test_only("fn a() { if probe.flip(A, false, x) || y { @a < b@ } }"),
             [false]
         );
         assert_eq!(
-            spared("fn a() { let y = probe.flip(A, false, x); if y { @a@ } else { @b@ } }"),
-            [true, false]
-        );
-        assert_eq!(
-            spared("/// What only a\n/// mutant does.\nfn a() { @a@ }\nfn b() { @b@ }"),
+            test_only("fn a() { let y = probe.flip(A, false, x); if y { @a@ } else { @b@ } }"),
             [true, false]
         );
     }
 
     #[test]
-    fn names_that_serve_bugs_and_contracts_alone_are_spared() {
+    fn definitions_that_only_bugs_and_assertions_use_are_test_only() {
         assert_eq!(
-            spared(
+            test_only(
                 "fn a() { let x = @b < c@; let y = @b > c@; contract!(p, L, x, \"\");\n\
                  p.flip(A, y, x); }"
             ),
             [true, false]
         );
         assert_eq!(
-            spared("fn a() { p.flip(A, true, b(c)); }\nfn b() { @x + y@ }"),
+            test_only("fn a() { p.fact(|| b(c)); }\nfn b() { d() }\nfn d() { @x + y@ }"),
             [true]
         );
         assert_eq!(
-            spared("fn a() { p.flip(A, b(c), true); }\nfn b() { @x + y@ }"),
+            test_only("fn a() { p.flip(A, b(c), true); }\nfn b() { @x + y@ }"),
             [false]
         );
     }

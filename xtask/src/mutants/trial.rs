@@ -1,4 +1,4 @@
-//! How a mutant is tried: by a sweep of the mix, or by the engine's own tests.
+//! Tries one mutant, with a sweep of the default suite or with the engine's own tests.
 
 use std::io::{BufRead, BufReader, Read};
 use std::ops::Range;
@@ -10,79 +10,77 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::results::{Judge, Outcome};
-use super::schemata::CHOSEN;
+use super::results::{Detector, Outcome};
+use super::schemata::ACTIVE_MUTANT;
 
-/// Seeds of the short sweep, which nobody else uses.
+/// The seeds of the short sweep. No other sweep of this project uses them.
 const SHORT: Range<u64> = 70_000_000..70_000_600;
-/// Seeds of the sweep of those that survive it.
+/// The further seeds for mutants that survive the short sweep.
 const LONG: Range<u64> = SHORT.end..SHORT.end + 3_000;
-/// How many the short one has.
+/// The number of seeds in the short sweep.
 pub const SHORT_SEEDS: u64 = SHORT.end - SHORT.start;
-/// No honest run takes a tenth of it.
-const HANG: &str = "10s";
-/// No honest test takes a fifth of it.
-const SILENCE: Duration = Duration::from_secs(60);
-/// What a test may take of memory, in KiB: a mutant that fills it shall not fill the machine's.
-const MEMORY: &str = "4194304";
+/// The CPU time after which a run counts as hung. Correct runs take less than a tenth of this.
+const RUN_TIMEOUT: &str = "10s";
+/// The time after which a test counts as hung. Correct tests take less than a fifth of this.
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The address space of a test process, so that a mutant cannot exhaust the machine's memory.
+const TEST_MEMORY_KIB: &str = "4194304";
 
-/// What a mutant has to pass.
+/// The procedure that should detect a mutant.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Trial {
-    /// These seeds of the mix.
+    /// A sweep of these seeds of the default suite.
     Sweep(Range<u64>),
     /// The engine's own tests.
     Tests,
 }
 
 impl Trial {
-    /// What this judge does at first, or in a longer trial of those that survived that.
-    pub fn of(judge: Judge, long: bool) -> Self {
-        match (judge, long) {
-            (Judge::Sweep, false) => Self::Sweep(SHORT),
-            (Judge::Sweep, true) => Self::Sweep(LONG),
-            (Judge::Tests, _) => Self::Tests,
+    /// Returns the trial for `detector`. `long` selects the further seeds for survivors.
+    pub fn new(detector: Detector, long: bool) -> Self {
+        match (detector, long) {
+            (Detector::Sweep, false) => Self::Sweep(SHORT),
+            (Detector::Sweep, true) => Self::Sweep(LONG),
+            (Detector::Tests, _) => Self::Tests,
         }
     }
 
-    /// What cargo has to make for it.
-    pub fn made_by(&self) -> &'static [&'static str] {
+    /// Returns the cargo arguments that build the programs for this trial.
+    pub fn build_arguments(&self) -> &'static [&'static str] {
         match self {
             Self::Sweep(_) => &["build", "--package", "synod-sim", "--bin", "synod"],
             Self::Tests => &["test", "--no-run", "--package", "synod-engine"],
         }
     }
 
-    /// Tries one: a number chooses it in what was made of this tree, and 0 none. The folder is for
-    /// what is left behind.
-    ///
-    /// # Errors
-    /// When something cannot be started, or ends as nothing should.
+    /// Runs `programs`, which were built from `tree`, with mutant `number` active, or with no
+    /// embedded mutant if it is 0. A sweep writes its results to `folder`.
     pub fn run(
         &self,
         tree: &Path,
-        made: &[PathBuf],
+        programs: &[PathBuf],
         number: usize,
         folder: &Path,
     ) -> Result<Outcome, String> {
         let start = |program: &Path| {
             let mut command = Command::new(program);
             command
-                .env(CHOSEN, number.to_string())
+                .env(ACTIVE_MUTANT, number.to_string())
                 .stderr(Stdio::null());
             command
         };
         match self {
             Self::Sweep(seeds) => {
-                let program = made.first().ok_or("cargo made no program")?;
+                let program = programs.first().ok_or("cargo built no program")?;
                 sweep(start(program).current_dir(tree), seeds, folder)
             }
             Self::Tests => {
-                for program in made {
+                for program in programs {
                     let mut shell = start(Path::new("sh"));
                     shell.args(["-c", "ulimit -v \"$1\"; exec \"$0\" --test-threads 1"]);
-                    shell.arg(program).arg(MEMORY);
-                    if let Some(test) = failing(shell.current_dir(tree.join("engine")))? {
+                    shell.arg(program).arg(TEST_MEMORY_KIB);
+                    if let Some(test) = first_failing_test(shell.current_dir(tree.join("engine")))?
+                    {
                         return Ok(Outcome::Killed(test, 1));
                     }
                 }
@@ -96,14 +94,21 @@ fn sweep(synod: &mut Command, seeds: &Range<u64>, folder: &Path) -> Result<Outco
     let output = synod
         .args(["sweep", "--seeds"])
         .arg(format!("{}..{}", seeds.start, seeds.end))
-        .args(["--max-fail", "1", "--jobs", "1", "--hang-after", HANG])
+        .args([
+            "--max-fail",
+            "1",
+            "--jobs",
+            "1",
+            "--hang-after",
+            RUN_TIMEOUT,
+        ])
         .args(["--format", "json", "--no-progress", "--quiet", "--out"])
         .arg(folder)
         .output()
         .map_err(|error| format!("synod: {error}"))?;
     let summary: Value = serde_json::from_slice(&output.stdout)
         .map_err(|error| format!("the sweep's summary: {error}"))?;
-    // Who is tried by later seeds has passed all before.
+    // A mutant in the long sweep has already passed the seeds of the short one.
     let runs = seeds.start - SHORT.start + summary["runs"].as_u64().unwrap_or_default();
     let check = summary["failures"][0]["check"].as_str();
     Ok(match (output.status.code(), check) {
@@ -115,20 +120,21 @@ fn sweep(synod: &mut Command, seeds: &Range<u64>, folder: &Path) -> Result<Outco
     })
 }
 
-/// The first test that fails; the others are not waited for.
-fn failing(tests: &mut Command) -> Result<Option<String>, String> {
+/// Returns the name of the first test that fails, without waiting for the remaining tests. Returns
+/// `hang` if the tests time out, and `abort` if their process dies.
+fn first_failing_test(tests: &mut Command) -> Result<Option<String>, String> {
     let mut child = tests
-        // The same cases for each mutant, and none that another one left.
+        // Gives every mutant the same cases, and no failing case of an earlier mutant.
         .env("PROPTEST_RNG_SEED", "1")
         .env("PROPTEST_DISABLE_FAILURE_PERSISTENCE", "1")
         .env("PROPTEST_MAX_SHRINK_ITERS", "0")
         .stdout(Stdio::piped())
         .spawn()
-        .map_err(|error| format!("the tests: {error}"))?;
-    let lines = child.stdout.take().map(lines_of);
-    let lines = lines.ok_or("the tests say nothing")?;
+        .map_err(|error| format!("cannot start the tests: {error}"))?;
+    let lines = child.stdout.take().map(read_lines_in_background);
+    let lines = lines.ok_or("the tests have no standard output")?;
     let failing = loop {
-        match lines.recv_timeout(SILENCE) {
+        match lines.recv_timeout(TEST_TIMEOUT) {
             Ok(line) => {
                 if let Some(test) = line.strip_suffix(" ... FAILED") {
                     break Some(test.trim_start_matches("test ").to_owned());
@@ -139,41 +145,39 @@ fn failing(tests: &mut Command) -> Result<Option<String>, String> {
         }
     };
     if failing.is_some() {
-        // It may have ended by itself.
+        // The process may have exited already.
         let _ = child.kill();
     }
     let status = child.wait().map_err(|error| error.to_string())?;
     Ok(failing.or_else(|| (!status.success()).then(|| "abort".to_owned())))
 }
 
-/// What somebody says, without waiting for it.
-fn lines_of(from: impl Read + Send + 'static) -> Receiver<String> {
-    let (told, heard) = channel();
+/// Reads lines on another thread, so that the caller can wait for each with a timeout.
+fn read_lines_in_background(input: impl Read + Send + 'static) -> Receiver<String> {
+    let (sender, receiver) = channel();
     thread::spawn(move || {
-        for line in BufReader::new(from).lines().map_while(Result::ok) {
-            if told.send(line).is_err() {
+        for line in BufReader::new(input).lines().map_while(Result::ok) {
+            if sender.send(line).is_err() {
                 return;
             }
         }
     });
-    heard
+    receiver
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn of(script: &str) -> Option<String> {
-        failing(Command::new("sh").args(["-c", script])).expect("there is a shell")
+    fn failure_of(script: &str) -> Option<String> {
+        first_failing_test(Command::new("sh").args(["-c", script])).unwrap()
     }
 
     #[test]
-    fn the_first_test_that_fails_is_named_and_the_others_are_not_waited_for() {
-        assert_eq!(of("echo 'test a::b ... ok'"), None);
-        assert_eq!(
-            of("echo 'test a ... ok'; echo 'test b::c ... FAILED'; exec sleep 1000").as_deref(),
-            Some("b::c")
-        );
-        assert_eq!(of("kill -ABRT $$").as_deref(), Some("abort"));
+    fn the_first_failing_test_is_reported_without_waiting_for_the_rest() {
+        assert_eq!(failure_of("echo 'test a::b ... ok'"), None);
+        let script = "echo 'test a ... ok'; echo 'test b::c ... FAILED'; exec sleep 1000";
+        assert_eq!(failure_of(script).as_deref(), Some("b::c"));
+        assert_eq!(failure_of("kill -ABRT $$").as_deref(), Some("abort"));
     }
 }

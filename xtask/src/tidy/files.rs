@@ -1,11 +1,12 @@
-//! Rules about single files and about the top level.
+//! Rules for the top-level folder and for single files.
 
 use std::fs;
 use std::path::Path;
 
-use super::source::Source;
+use super::source::{Source, is_ident, string_value};
+use crate::workspace::error_at;
 
-/// What the workspace's folder holds, beside dot files.
+/// The entries that the workspace's root may have, besides hidden ones.
 const TOP_LEVEL: [&str; 11] = [
     "Cargo.lock",
     "Cargo.toml",
@@ -20,105 +21,80 @@ const TOP_LEVEL: [&str; 11] = [
     "xtask",
 ];
 
-/// The top level holds what is agreed, and nothing more.
-///
-/// # Errors
-/// When it cannot be read.
-pub fn top_level(root: &Path) -> Result<Vec<String>, String> {
-    let entries = fs::read_dir(root).map_err(|error| format!("{}: {error}", root.display()))?;
-    let names = entries
+/// Reports each entry of `root` that is not in [`TOP_LEVEL`].
+pub fn check_top_level(root: &Path) -> Result<Vec<String>, String> {
+    let entries = fs::read_dir(root).map_err(error_at(root))?;
+    let allowed = TOP_LEVEL.join(", ");
+    let mut problems: Vec<String> = entries
         .flatten()
-        .map(|entry| entry.file_name().to_string_lossy().into_owned());
-    let mut strange: Vec<String> = names
+        .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .filter(|name| !name.starts_with('.') && !TOP_LEVEL.contains(&name.as_str()))
+        .map(|name| format!("{name}: the top level may hold only {allowed} and hidden files"))
         .collect();
-    strange.sort();
-    Ok(strange
-        .into_iter()
-        .map(|name| {
+    problems.sort();
+    Ok(problems)
+}
+
+/// Reports a file that does not start with a `//!` comment.
+pub fn check_module_comment(source: &Source) -> Option<String> {
+    let path = &source.path;
+    (!source.starts_with_module_comment)
+        .then(|| format!("{path}:1: start the file with a `//!` comment that states its job"))
+}
+
+/// Reports each `include_str!` or `include_bytes!` of a file outside the source's package.
+pub fn check_includes(source: &Source) -> Vec<String> {
+    // The number of folders between the package's root and the source file.
+    let src = source.path.rfind("/src/");
+    let Some(depth) = src.map(|at| source.path[at + 1..].matches('/').count()) else {
+        return Vec::new();
+    };
+    let calls = source.tokens.windows(3);
+    calls
+        .filter(|call| is_ident(&call[0], "include_str") || is_ident(&call[0], "include_bytes"))
+        .filter(|call| string_value(&call[2]).is_some_and(|to| to.matches("../").count() > depth))
+        .map(|call| {
             format!(
-                "{name}: the top level holds {} and dot files only",
-                TOP_LEVEL.join(", ")
+                "{}: `cargo package` leaves out files outside the package; include the file through \
+                 a symbolic link, like sim/library",
+                source.locate(&call[0])
             )
         })
-        .collect())
-}
-
-/// A file says what it is for, unwraps nothing, and includes what is published with it.
-pub fn check(source: &Source) -> Vec<String> {
-    let mut found = Vec::new();
-    if !source.text.starts_with("//! ") {
-        found.push(format!(
-            "{}:1: a file opens with `//!`: what it is for, what it promises, what it leaves out",
-            source.path
-        ));
-    }
-    for (number, line) in source.code() {
-        if line.contains(concat!(".unw", "rap()")) && !line.trim_start().starts_with("//") {
-            found.push(format!(
-                "{}:{number}: say why it holds with `expect`, or handle it",
-                source.path
-            ));
-        }
-        if leaves_its_package(&source.path, line) {
-            found.push(format!(
-                "{}:{number}: a published package has no file outside of its folder; link to it, as \
-                 sim/library does",
-                source.path
-            ));
-        }
-    }
-    found
-}
-
-/// Whether the line includes a file that is outside of the package which this path is in.
-fn leaves_its_package(path: &str, line: &str) -> bool {
-    let included = line.split_once("include_str!(\"").map(|(_, rest)| rest);
-    let depth = path
-        .rfind("/src/")
-        .map(|at| path[at + 1..].matches('/').count());
-    included.is_some_and(|file| depth.is_some_and(|depth| file.matches("../").count() > depth))
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tidy::source::tests::source;
 
-    #[test]
-    fn each_rule_finds_its_breach() {
-        let of = |text: &str| check(&source("sim/src/a.rs", text)).len();
-        assert_eq!(of("//! A file.\nfn a() {}\n"), 0);
-        assert_eq!(of("fn a() {}\n"), 1);
-        let included = |path| {
-            of(&format!(
-                "//! A file.\nconst A: &str = include_str!(\"{path}\");\n"
-            ))
-        };
-        assert_eq!(
-            [included("../library/a"), included("../../scenarios/a")],
-            [0, 1]
-        );
-        let call = concat!("b.unw", "rap()");
-        assert_eq!(of(&format!("//! A file.\nfn a() {{ {call}; }}\n")), 1);
-        assert_eq!(
-            of(&format!(
-                "//! A file.\n// {call}\n#[cfg(test)]\nmod tests {{\n {call};\n}}\n"
-            )),
-            0
-        );
+    fn source(text: &str) -> Source {
+        Source::parse("sim/src/a.rs", text).unwrap()
     }
 
     #[test]
-    fn a_strange_name_at_the_top_is_found() {
+    fn a_file_must_start_with_a_module_comment() {
+        assert!(check_module_comment(&source("//! A file.\nfn a() {}")).is_none());
+        assert!(check_module_comment(&source("fn a() {}")).is_some());
+    }
+
+    #[test]
+    fn an_included_file_must_be_inside_the_package() {
+        let count = |path| {
+            let text = format!("const A: &str = include_str!(\n{path:?}\n);");
+            check_includes(&source(&text)).len()
+        };
+        assert_eq!(count("../library/a"), 0);
+        assert_eq!(count("../../scenarios/a"), 1);
+    }
+
+    #[test]
+    fn an_unknown_top_level_entry_is_reported() {
         let folder = std::env::temp_dir().join(format!("synod-tidy-{}", std::process::id()));
-        fs::create_dir_all(folder.join("engine")).expect("writes");
-        fs::create_dir_all(folder.join("notes")).expect("writes");
-        let found = top_level(&folder).expect("reads");
-        fs::remove_dir_all(&folder).expect("cleans up");
-        assert!(
-            found.len() == 1 && found[0].starts_with("notes:"),
-            "{found:?}"
-        );
+        fs::create_dir_all(folder.join("engine")).unwrap();
+        fs::create_dir_all(folder.join("notes")).unwrap();
+        let problems = check_top_level(&folder).unwrap();
+        fs::remove_dir_all(&folder).unwrap();
+        assert_eq!(problems.len(), 1, "{problems:?}");
+        assert!(problems[0].starts_with("notes:"), "{problems:?}");
     }
 }

@@ -1,59 +1,37 @@
-//! Which part may name which: arrows run one way.
+//! The one import rule that crate boundaries do not enforce: engine roles are independent.
 
-use super::source::Source;
+use super::source::{Source, is_ident, is_punct};
 
-/// In files below `place`, but not in `except`, `word` does not appear.
-struct Rule {
-    place: &'static str,
-    except: &'static [&'static str],
-    word: &'static str,
-    because: &'static str,
-}
+const ROLES: &str = "engine/src/roles/";
 
-/// Cargo enforces the dependencies between crates. These rules apply inside one.
-const RULES: [Rule; 1] = [Rule {
-    place: "engine/src/roles/",
-    except: &["engine/src/roles/mod.rs"],
-    word: "crate::roles::",
-    because: "roles never import roles; only the replica joins them",
-}];
-
-/// The rules that a file breaks.
+/// Reports each path through `roles::` in the file of a role.
 pub fn check(source: &Source) -> Vec<String> {
-    let rules: Vec<&Rule> = RULES
-        .iter()
-        .filter(|rule| {
-            source.path.starts_with(rule.place)
-                && !rule
-                    .except
-                    .iter()
-                    .any(|except| source.path.starts_with(except))
-        })
-        .collect();
-    let mut found = Vec::new();
-    for (number, line) in source.code() {
-        let code = line.split("//").next().unwrap_or_default();
-        for rule in &rules {
-            if code.contains(rule.word) {
-                found.push(format!(
-                    "{}:{number}: `{}`: {}",
-                    source.path, rule.word, rule.because
-                ));
-            }
-        }
+    let file = source.path.strip_prefix(ROLES);
+    if file.is_none_or(|file| file == "mod.rs") {
+        return Vec::new();
     }
-    found
+    let is_colon = |token| is_punct(token, ':');
+    let paths = source.tokens.windows(3);
+    paths
+        .filter(|path| is_ident(&path[0], "roles") && path[1..].iter().all(is_colon))
+        .map(|path| {
+            let location = source.locate(&path[0]);
+            format!("{location}: a role must not import another role; only the replica joins them")
+        })
+        .collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tidy::source::tests::source;
 
     #[test]
     fn a_role_must_not_import_another_role() {
-        let import = "use crate::roles::acceptor::Acceptor;\n";
-        assert_eq!(check(&source("engine/src/roles/a.rs", import)).len(), 1);
-        assert_eq!(check(&source("engine/src/replica/a.rs", import)).len(), 0);
+        let count = |path, text| check(&Source::parse(path, text).unwrap()).len();
+        let import = "use crate::{ids, roles::acceptor::Acceptor};";
+        assert_eq!(count("engine/src/roles/a.rs", import), 1);
+        assert_eq!(count("engine/src/replica/a.rs", import), 0);
+        let link = "/// See [`crate::roles::acceptor`].\nstruct A;";
+        assert_eq!(count("engine/src/roles/a.rs", link), 0);
     }
 }

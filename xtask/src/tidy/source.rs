@@ -1,61 +1,95 @@
-//! A source file, as the rules see it.
+//! A source file as the tidy rules see it.
 
-/// A source file: its path from the workspace's folder, with slashes, and its text.
+use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
+
+/// A Rust file without its tests.
 pub struct Source {
-    /// `sim/src/run.rs`.
+    /// The path from the workspace's root, such as `sim/src/lib.rs`.
     pub path: String,
-    /// All of it.
-    pub text: String,
+    pub starts_with_module_comment: bool,
+    /// Every identifier, literal and punctuation character outside tests and benchmarks, in order.
+    /// Brackets and comments are left out, and a doc comment is a `doc` attribute.
+    pub tokens: Vec<TokenTree>,
 }
 
 impl Source {
-    /// The lines that are not in the tests at the file's end, with their numbers from 1.
-    pub fn code(&self) -> impl Iterator<Item = (usize, &str)> {
-        let in_tests = self.path.ends_with("/tests.rs")
-            || self.path.contains("/tests/")
-            || self.path.contains("/benches/");
-        let lines = self
-            .text
-            .lines()
-            .enumerate()
-            .map(|(number, line)| (number + 1, line));
-        let mut after_marker = false;
-        lines.take_while(move |(_, line)| {
-            let tests_begin = after_marker
-                && line
-                    .trim_start()
-                    .trim_start_matches("pub(crate) ")
-                    .starts_with("mod ")
-                && line.trim_end().ends_with('{');
-            after_marker = line.trim_start().starts_with("#[cfg(") && line.contains("test");
-            !tests_begin && !in_tests
+    pub fn parse(path: &str, text: &str) -> Result<Self, String> {
+        let mut tokens = Vec::new();
+        if !path.ends_with("/tests.rs") && !path.contains("/tests/") && !path.contains("/benches/")
+        {
+            // The rules need no syntax tree, and building one makes `tidy` several times slower.
+            let stream = text
+                .parse::<TokenStream>()
+                .map_err(|error| error.to_string())?;
+            flatten_without_tests(stream, &mut tokens);
+        }
+        Ok(Self {
+            path: path.to_owned(),
+            starts_with_module_comment: text.starts_with("//! "),
+            tokens,
         })
+    }
+
+    /// Returns `path:line` for a token of this file.
+    pub fn locate(&self, token: &TokenTree) -> String {
+        format!("{}:{}", self.path, token.span().start().line)
+    }
+}
+
+/// Appends the tokens of `stream`. After a test attribute, skips up to the next `;` or `{...}`.
+fn flatten_without_tests(stream: TokenStream, tokens: &mut Vec<TokenTree>) {
+    let mut stream = stream.into_iter();
+    while let Some(token) = stream.next() {
+        match token {
+            TokenTree::Group(group) if is_test_attribute(&group) => {
+                stream.find(|token| match token {
+                    TokenTree::Group(group) => group.delimiter() == Delimiter::Brace,
+                    token => is_punct(token, ';'),
+                });
+            }
+            TokenTree::Group(group) => flatten_without_tests(group.stream(), tokens),
+            token => tokens.push(token),
+        }
+    }
+}
+
+/// Returns whether `group` is `[cfg(test)]` or `[cfg(all(test, ...))]`.
+fn is_test_attribute(group: &Group) -> bool {
+    let first = || group.stream().into_iter().next();
+    group.delimiter() == Delimiter::Bracket && first().is_some_and(|it| is_ident(&it, "cfg")) && {
+        let text = group.stream().to_string().replace(' ', "");
+        text == "cfg(test)" || text.starts_with("cfg(all(test,")
+    }
+}
+
+pub fn is_ident(token: &TokenTree, name: &str) -> bool {
+    matches!(token, TokenTree::Ident(ident) if ident == name)
+}
+
+pub fn is_punct(token: &TokenTree, character: char) -> bool {
+    matches!(token, TokenTree::Punct(punct) if punct.as_char() == character)
+}
+
+/// Returns the unescaped value of `token` if it is a string literal.
+pub fn string_value(token: &TokenTree) -> Option<String> {
+    let TokenTree::Literal(literal) = token else {
+        return None;
+    };
+    match syn::Lit::new(literal.clone()) {
+        syn::Lit::Str(string) => Some(string.value()),
+        _ => None,
     }
 }
 
 #[cfg(test)]
-pub mod tests {
+mod tests {
     use super::*;
 
-    /// A file for the rules' tests.
-    pub fn source(path: &str, text: &str) -> Source {
-        Source {
-            path: path.to_owned(),
-            text: text.to_owned(),
-        }
-    }
-
     #[test]
-    fn code_ends_where_tests_begin() {
-        let text = "//! A.\n#[cfg(test)]\nfn helper() {}\nfn a() {}\n\
-                    #[cfg(test)]\nmod tests {\n    x\n}\n";
-        assert_eq!(source("sim/src/a.rs", text).code().count(), 5);
-        assert_eq!(
-            source("sim/src/a.rs", "#[cfg(all(test, unix))]\nmod tests {\n}\n")
-                .code()
-                .count(),
-            1
-        );
-        assert_eq!(source("sim/tests/a.rs", text).code().count(), 0);
+    fn tests_are_left_out() {
+        let count = |path, text| Source::parse(path, text).unwrap().tokens.len();
+        let text = "#[cfg(all(test, unix))]\nmod tests { fn a() {} }\nfn b() {}\n";
+        assert_eq!(count("sim/src/a.rs", text), ["#", "fn", "b"].len());
+        assert_eq!(count("sim/tests/a.rs", text), 0);
     }
 }

@@ -1,4 +1,4 @@
-//! The engine alone: three replicas in one thread, and no simulator.
+//! Benchmarks of the engine alone: three replicas in one thread, without the simulator.
 
 use synod_bench::{Counts, Workload, bytes, typed};
 use synod_reports::figure::Figure;
@@ -6,7 +6,7 @@ use synod_sweep::bench::alone::seconds_of;
 
 use super::goals::{BOOT, COMMANDS};
 
-/// Commands per CPU second, measured so many times, in turn.
+/// Measures commands per CPU second for each workload. Repeats the sequence `times` times.
 pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
     let (many, one) = (
         Workload::many(commands),
@@ -23,10 +23,7 @@ pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
         eprintln!("the engine alone, {} of {times}", time + 1);
         for ((run, workload), samples) in runs.iter().zip(&mut samples) {
             let (counts, seconds) = seconds_of(|| run(workload));
-            #[expect(
-                clippy::cast_precision_loss,
-                reason = "there are some hundred thousands"
-            )]
+            #[expect(clippy::cast_precision_loss, reason = "the count is far below 2^53")]
             samples.push(counts.commands as f64 / seconds);
         }
     }
@@ -37,11 +34,11 @@ pub fn figures(times: u64, commands: u64) -> Vec<Figure> {
         .collect()
 }
 
-/// CPU seconds of a start for each gigabyte of the log that so many commands leave, measured so many times.
+/// Measures the CPU seconds of recovery per gigabyte, for a log of `commands` commands.
 pub fn boot(times: u64, commands: u64) -> Figure {
-    eprintln!("starts with a log of {commands} commands");
+    eprintln!("recovery from a log of {commands} commands");
     let mut log = bytes::Log::of(commands);
-    #[expect(clippy::cast_precision_loss, reason = "it is far below 2^53")]
+    #[expect(clippy::cast_precision_loss, reason = "the size is far below 2^53")]
     let gigabytes = log.bytes() as f64 / 1e9;
     let samples = (0..times).map(|_| seconds_of(|| log.boot()).1 / gigabytes);
     Figure::new(BOOT, "CPU seconds per GB", &samples.collect::<Vec<_>>())

@@ -1,30 +1,27 @@
-//! Floors and aims. What names a figure here names it where it is measured, too.
+//! The floor and the aim of each figure. The names here must equal those of the measured figures.
 
 use super::workload::{ALL_KINDS, KINDS};
 
-/// What is to be had.
+/// The targets for one figure.
 pub struct Goal {
     /// The figure's name.
     pub name: &'static str,
-    /// Below this it is missed. Where less is better, the floor is above the aim, or equal to it.
+    /// The worst acceptable value. Where less is better, it is at or above the aim.
     pub floor: f64,
-    /// As good as can be hoped for.
+    /// The best value that seems achievable.
     pub aim: f64,
-    /// Which way is better.
     pub better: Better,
 }
 
-/// Which way is better.
+/// The direction in which a figure improves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Better {
-    /// More.
     More,
-    /// Less.
     Less,
 }
 
-/// Figures of one thread.
-pub const ALONE: [&str; 5] = [
+/// The figures of the simulator in one thread.
+pub const SINGLE_THREAD: [&str; 5] = [
     "kernel alone, five hosts pinging",
     "five replicas, faults, all checkers",
     "idle, five replicas",
@@ -32,7 +29,7 @@ pub const ALONE: [&str; 5] = [
     "copy of a run at 1000 operations",
 ];
 
-/// Figures of the engine alone.
+/// The figures of the engine alone.
 pub const COMMANDS: [&str; 4] = [
     "three replicas, typed, window 100",
     "three replicas, typed, one by one",
@@ -40,11 +37,11 @@ pub const COMMANDS: [&str; 4] = [
     "three replicas, frames and files in memory, one by one",
 ];
 
-/// The figure of a start with a long log.
+/// The figure of recovery from a long log.
 pub const BOOT: &str = "boot, a log of 16-byte values";
 
-/// Figures of whole sweeps.
-pub const MIX: [&str; 12] = [
+/// The figures of whole sweeps of the default suite.
+pub const SUITE: [&str; 12] = [
     "seeds of the mix",
     "runs with 300 operations and a fault",
     "operations of a run",
@@ -78,19 +75,19 @@ const fn less(name: &'static str, floor: f64, aim: f64) -> Goal {
 }
 
 const GOALS: [Goal; 24] = [
-    more(ALONE[0], 6e6, 10e6),
-    more(ALONE[1], 0.85e6, 1.5e6),
-    more(ALONE[2], 25_000.0, 60_000.0),
-    less(ALONE[4], 40.0, 10.0),
+    more(SINGLE_THREAD[0], 6e6, 10e6),
+    more(SINGLE_THREAD[1], 0.85e6, 1.5e6),
+    more(SINGLE_THREAD[2], 25_000.0, 60_000.0),
+    less(SINGLE_THREAD[4], 40.0, 10.0),
     more(COMMANDS[0], 3e6, 5e6),
     more(COMMANDS[1], 0.7e6, 1e6),
     more(COMMANDS[2], 1.2e6, 2e6),
     less(BOOT, 4.0, 2.0),
-    more(MIX[0], 3_600.0, 6_000.0),
-    more(MIX[3], 10_000.0, 10_000.0),
-    more(MIX[6], 50.0, 50.0),
-    less(MIX[9], 4e6, 1e6),
-    more(MIX[10], 1.8, 1.95),
+    more(SUITE[0], 3_600.0, 6_000.0),
+    more(SUITE[3], 10_000.0, 10_000.0),
+    more(SUITE[6], 50.0, 50.0),
+    less(SUITE[9], 4e6, 1e6),
+    more(SUITE[10], 1.8, 1.95),
     more(KINDS, ALL_KINDS, ALL_KINDS),
     less("etcd logs", 50.0, 50.0),
     less("key-value logs", 10.0, 10.0),
@@ -108,25 +105,24 @@ const GOALS: [Goal; 24] = [
     less("10 k operations, 100 unknown writes", 200.0, 200.0),
 ];
 
-/// The goal of a figure; none where there is none.
+/// Returns the goal of the figure `name`, if it has one.
 pub fn of(name: &str) -> Option<&'static Goal> {
     GOALS.iter().find(|goal| goal.name == name)
 }
 
-/// How a figure stands to its goal.
+/// The result of comparing a figure with its goal.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Standing {
-    /// As good as can be hoped for.
+    /// The figure reaches the aim.
     Aim,
-    /// The floor is reached.
+    /// The figure reaches the floor, but not the aim.
     Met,
-    /// It is not.
+    /// The figure does not reach the floor.
     Missed,
 }
 
 impl Goal {
-    /// Where this value stands.
-    pub fn judge(&self, value: f64) -> Standing {
+    pub fn compare(&self, value: f64) -> Standing {
         let reaches = |mark: f64| match self.better {
             Better::More => value >= mark,
             Better::Less => value <= mark,
@@ -146,12 +142,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn floors_and_aims_are_judged_either_way_round() {
-        let judge = |name: &str, value: f64| of(name).expect("it has a goal").judge(value);
-        assert_eq!(judge("seeds of the mix", 3_599.0), Standing::Missed);
-        assert_eq!(judge("seeds of the mix", 3_600.0), Standing::Met);
-        assert_eq!(judge("accounted memory of a run", 5e6), Standing::Missed);
-        assert_eq!(judge("accounted memory of a run", 0.9e6), Standing::Aim);
+    fn goals_apply_in_both_directions() {
+        let compare = |name: &str, value: f64| of(name).unwrap().compare(value);
+        assert_eq!(compare("seeds of the mix", 3_599.0), Standing::Missed);
+        assert_eq!(compare("seeds of the mix", 3_600.0), Standing::Met);
+        assert_eq!(compare("accounted memory of a run", 5e6), Standing::Missed);
+        assert_eq!(compare("accounted memory of a run", 0.9e6), Standing::Aim);
         assert!(of("something else").is_none());
     }
 }

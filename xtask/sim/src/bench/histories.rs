@@ -1,6 +1,7 @@
-//! Recorded histories, checked in one thread, parsing apart. Each measurement is made in a child
-//! process of its own, whose largest resident set is the memory that it took, the parsed history
-//! included.
+//! Benchmarks of the linearizability checker, in one thread and without the time for parsing.
+//!
+//! Each measurement runs in a child process of its own. The child's peak resident set is the memory
+//! figure, which includes the parsed history.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -19,110 +20,110 @@ use synod_sweep::bench::alone::seconds_of;
 use synod_sweep::child::KEEPS_MEMORY;
 use synod_sweep::cost::peak_rss_of_this;
 
-/// Who is to decide a generated history.
+/// The algorithm that must decide a generated history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Decider {
-    /// The whole chain, which ends with the log's order.
+enum Algorithm {
+    /// The full checker, which decides by the order of the log.
     Witness,
-    /// The whole chain, which ends with zones.
+    /// The full checker, which decides by zones.
     Zones,
-    /// The whole chain, which ends with the search that goes breadth first.
-    ChainToSearch,
-    /// The whole chain, which ends with the search that goes depth first.
-    ChainToDepth,
-    /// The search, though zones could.
-    SearchAlone,
+    /// The full checker, which decides by the breadth-first search.
+    BreadthFirst,
+    /// The full checker, which decides by the depth-first search.
+    DepthFirst,
+    /// The breadth-first search alone, although zones could decide.
+    BreadthFirstOnly,
 }
 
-/// A generated history.
-struct Large {
+/// The parameters of a generated history.
+struct GeneratedHistory {
     name: &'static str,
     shape: Shape,
-    decider: Decider,
+    algorithm: Algorithm,
 }
 
-/// Half reads, half writes of unique values, as `Shape::new` has it.
+/// A million operations of five clients: half reads, half writes of unique values.
 const MILLION: Shape = Shape::new(1_000_000, 5);
 
-/// The large histories, frozen. With few values, values are written again and again, and only the
-/// search can decide.
-const LARGE: [Large; 8] = [
-    Large {
+/// The generated histories. Changing one invalidates earlier figures. A history with few values
+/// writes each value many times, so only a search can decide it.
+const GENERATED: [GeneratedHistory; 8] = [
+    GeneratedHistory {
         name: "1 M operations, 5 clients, witnesses",
         shape: Shape {
             places: true,
             ..MILLION
         },
-        decider: Decider::Witness,
+        algorithm: Algorithm::Witness,
     },
-    Large {
+    GeneratedHistory {
         name: "1 M operations, 5 clients, zones",
         shape: MILLION,
-        decider: Decider::Zones,
+        algorithm: Algorithm::Zones,
     },
-    Large {
+    GeneratedHistory {
         name: "1 M operations, 5 clients, search",
         shape: MILLION,
-        decider: Decider::SearchAlone,
+        algorithm: Algorithm::BreadthFirstOnly,
     },
-    Large {
+    GeneratedHistory {
         name: "1 M operations, 5 clients, few values",
         shape: Shape {
             values: Some(10),
             ..MILLION
         },
-        decider: Decider::ChainToSearch,
+        algorithm: Algorithm::BreadthFirst,
     },
-    Large {
+    GeneratedHistory {
         name: "30 k operations, 15 clients",
         shape: Shape {
             values: Some(10),
             ..Shape::new(30_000, 15)
         },
-        decider: Decider::ChainToSearch,
+        algorithm: Algorithm::BreadthFirst,
     },
-    Large {
+    GeneratedHistory {
         name: "30 k operations, 15 clients, unique",
         shape: Shape::new(30_000, 15),
-        decider: Decider::SearchAlone,
+        algorithm: Algorithm::BreadthFirstOnly,
     },
-    Large {
+    GeneratedHistory {
         name: "10 k operations, 100 unknown writes",
         shape: Shape {
             values: Some(10),
             unknown: 100,
             ..Shape::new(10_000, 5)
         },
-        decider: Decider::ChainToDepth,
+        algorithm: Algorithm::DepthFirst,
     },
-    Large {
+    GeneratedHistory {
         name: "10 k operations, 100 unknown writes, unique",
         shape: Shape {
             unknown: 100,
             ..Shape::new(10_000, 5)
         },
-        decider: Decider::SearchAlone,
+        algorithm: Algorithm::BreadthFirstOnly,
     },
 ];
 
-/// Something to measure.
-pub enum Subject {
-    /// A generated history, by its place.
+/// The input of one measurement.
+pub enum Input {
+    /// An index into [`GENERATED`].
     Generated(usize),
-    /// The files of a folder, together.
+    /// Recorded histories: the figure's name, the path prefix of the files, and their folder.
     Folder(&'static str, &'static str, PathBuf),
 }
 
-/// What a child tells.
+/// The output of a child process.
 #[derive(Serialize, Deserialize)]
 struct Cost {
     seconds: f64,
     bytes: Option<u64>,
 }
 
-/// Everything there is to measure. Notes what is not there.
-pub fn all(folder: Option<&Path>, notes: &mut Vec<String>) -> Vec<Subject> {
-    let mut all: Vec<Subject> = (0..LARGE.len()).map(Subject::Generated).collect();
+/// Returns all inputs. Adds to `notes` if `folder` has no recorded histories.
+pub fn all(folder: Option<&Path>, notes: &mut Vec<String>) -> Vec<Input> {
+    let mut all: Vec<Input> = (0..GENERATED.len()).map(Input::Generated).collect();
     let Some(folder) = folder else {
         let note = "the recorded histories were not measured: name their folder with --histories \
                     or SYNOD_HISTORIES";
@@ -130,46 +131,39 @@ pub fn all(folder: Option<&Path>, notes: &mut Vec<String>) -> Vec<Subject> {
         return all;
     };
     if folder.join("verdicts.tsv").is_file() {
-        all.push(Subject::Folder(
-            "etcd logs",
-            "jepsen-etcd",
-            folder.to_owned(),
-        ));
-        all.push(Subject::Folder("key-value logs", "kv", folder.to_owned()));
+        all.push(Input::Folder("etcd logs", "jepsen-etcd", folder.to_owned()));
+        all.push(Input::Folder("key-value logs", "kv", folder.to_owned()));
     } else {
         notes.push(format!(
-            "the recorded histories were not measured: {} has none (--histories, SYNOD_HISTORIES)",
+            "the recorded histories were not measured: {} has no verdicts.tsv (--histories, SYNOD_HISTORIES)",
             folder.display()
         ));
     }
     all
 }
 
-impl Subject {
-    /// Its figure of time.
+impl Input {
+    /// Returns the name of the input's time figure.
     pub fn name(&self) -> &'static str {
         match self {
-            Self::Generated(at) => LARGE[*at].name,
+            Self::Generated(at) => GENERATED[*at].name,
             Self::Folder(name, ..) => name,
         }
     }
 
-    /// The names of its figures.
+    /// Returns the texts with which `--only` selects this input.
     pub fn figures(&self) -> [&str; 2] {
         [self.name(), "memory"]
     }
 
-    /// Measures it so many times, each in a child of its own.
-    ///
-    /// # Errors
-    /// When a child fails; it says why.
+    /// Measures the input `times` times, each in a new child process.
     pub fn measure(&self, times: u64) -> Result<Vec<Figure>, String> {
         let program = std::env::current_exe().map_err(|error| error.to_string())?;
         let mut costs = Vec::new();
         for _ in 0..times {
             let mut command = Command::new(&program);
             command.args(["measure", self.name()]);
-            // `synod check` is no worker.
+            // `synod check-history` does not run with the allocator settings of a sweep worker.
             command.env_remove(KEEPS_MEMORY.0);
             if let Self::Folder(_, _, folder) = self {
                 command.arg(folder);
@@ -185,7 +179,7 @@ impl Subject {
         let of = |value: &dyn Fn(&Cost) -> Option<f64>| {
             costs.iter().filter_map(value).collect::<Vec<_>>()
         };
-        #[expect(clippy::cast_precision_loss, reason = "far below 2^53")]
+        #[expect(clippy::cast_precision_loss, reason = "the size is far below 2^53")]
         let memory = of(&|cost| cost.bytes.map(|bytes| bytes as f64));
         let mut figures = vec![Figure::new(
             self.name(),
@@ -203,19 +197,17 @@ impl Subject {
     }
 }
 
-/// One measurement, in this process, told as a line of JSON.
-///
-/// # Errors
-/// When there is no such history, or it is not decided rightly, or not by whom it should.
-pub fn measure_here(name: &str, folder: Option<&Path>) -> Result<(), String> {
+/// Measures the input `name` once and prints its [`Cost`] as JSON. Returns an error if the verdict
+/// is wrong or comes from the wrong algorithm.
+pub fn measure_in_this_process(name: &str, folder: Option<&Path>) -> Result<(), String> {
     let known = all(folder, &mut Vec::new());
-    let subject = known
+    let input = known
         .iter()
-        .find(|subject| subject.name() == name)
+        .find(|input| input.name() == name)
         .ok_or_else(|| format!("there is no history `{name}`"))?;
-    let seconds = match subject {
-        Subject::Generated(at) => generated(&LARGE[*at])?,
-        Subject::Folder(_, part, folder) => recorded(folder, part)?,
+    let seconds = match input {
+        Input::Generated(at) => time_generated(&GENERATED[*at])?,
+        Input::Folder(_, part, folder) => time_recorded(folder, part)?,
     };
     println!(
         "{}",
@@ -223,41 +215,41 @@ pub fn measure_here(name: &str, folder: Option<&Path>) -> Result<(), String> {
             seconds,
             bytes: peak_rss_of_this()
         })
-        .expect("plain data")
+        .expect("numbers serialise to JSON")
     );
     Ok(())
 }
 
-fn generated(large: &Large) -> Result<f64, String> {
-    let history = generate(large.shape);
-    let (methods, seconds) = seconds_of(|| match large.decider {
-        Decider::SearchAlone => searched(&history).then_some([0, 0, 1, 0, 0]),
+fn time_generated(spec: &GeneratedHistory) -> Result<f64, String> {
+    let history = generate(spec.shape);
+    let (methods, seconds) = seconds_of(|| match spec.algorithm {
+        Algorithm::BreadthFirstOnly => search_finds_order(&history).then_some([0, 0, 1, 0, 0]),
         _ => {
             let report = check(&history, Budget::default());
             (report.verdict == Verdict::Linearizable).then_some(report.methods)
         }
     });
-    let expected = match large.decider {
-        Decider::Witness => [1, 0, 0, 0, 0],
-        Decider::Zones => [0, 1, 0, 0, 0],
-        Decider::ChainToSearch | Decider::SearchAlone => [0, 0, 1, 0, 0],
-        Decider::ChainToDepth => [0, 0, 0, 1, 0],
+    let expected = match spec.algorithm {
+        Algorithm::Witness => [1, 0, 0, 0, 0],
+        Algorithm::Zones => [0, 1, 0, 0, 0],
+        Algorithm::BreadthFirst | Algorithm::BreadthFirstOnly => [0, 0, 1, 0, 0],
+        Algorithm::DepthFirst => [0, 0, 0, 1, 0],
     };
     match methods {
         Some(methods) if methods == expected => Ok(seconds),
         Some(methods) => Err(format!(
-            "{}: decided by {methods:?} and not by {expected:?}",
-            large.name
+            "{}: the keys decided per algorithm are {methods:?}, expected {expected:?}",
+            spec.name
         )),
         None => Err(format!(
-            "{}: it is linearizable, and that was not found",
-            large.name
+            "{}: the history is linearizable, but the checker did not confirm it",
+            spec.name
         )),
     }
 }
 
-/// Whether the search alone finds an order of the one key.
-fn searched(history: &History) -> bool {
+/// Returns whether the breadth-first search finds a linearization of the history's only key.
+fn search_finds_order(history: &History) -> bool {
     let partition = ByKey::new(history).partition(history, 0, &mut Renumber::default());
     let mut machine = RegisterMachine::new(&partition);
     let ending = search(
@@ -270,14 +262,15 @@ fn searched(history: &History) -> bool {
     matches!(ending, Ending::Linearizable { .. })
 }
 
-/// All files of one part of the collection, read first, then checked one after another.
-fn recorded(folder: &Path, part: &str) -> Result<f64, String> {
+/// Reads the histories whose path starts with `part`, and returns the CPU seconds to check them
+/// all.
+fn time_recorded(folder: &Path, part: &str) -> Result<f64, String> {
     let verdicts = std::fs::read_to_string(folder.join("verdicts.tsv"))
         .map_err(|error| format!("{}: {error}", folder.display()))?;
     let mut histories = Vec::new();
     for line in verdicts.lines().filter(|line| line.starts_with(part)) {
         let [file, model, linearizable] = line.split('\t').collect::<Vec<_>>()[..] else {
-            return Err(format!("{line} is no verdict"));
+            return Err(format!("invalid line in verdicts.tsv: {line}"));
         };
         let model = if model == "register" {
             Model::Register
@@ -312,40 +305,40 @@ mod tests {
     use crate::bench::goals;
 
     #[test]
-    fn every_decider_decides_what_is_meant_for_it() {
-        for large in &LARGE {
-            // Those of a million operations take too long for a test.
-            let small = Large {
+    fn each_history_is_decided_by_the_expected_algorithm() {
+        for spec in &GENERATED {
+            // A million operations take too long for a test.
+            let small = GeneratedHistory {
                 shape: Shape {
-                    operations: large.shape.operations.min(30_000),
-                    ..large.shape
+                    operations: spec.shape.operations.min(30_000),
+                    ..spec.shape
                 },
-                ..*large
+                ..*spec
             };
-            generated(&small).expect("it is linearizable, and rightly decided");
+            time_generated(&small).unwrap();
         }
     }
 
     #[test]
-    fn what_has_a_goal_is_measured() {
+    fn goals_name_measured_histories() {
         for name in [
             "1 M operations, 5 clients, witnesses",
             "1 M operations, 5 clients, few values",
             "30 k operations, 15 clients",
         ] {
             assert!(
-                goals::of(name).is_some() && LARGE.iter().any(|large| large.name == name),
+                goals::of(name).is_some() && GENERATED.iter().any(|spec| spec.name == name),
                 "{name}"
             );
         }
     }
 
     #[test]
-    fn a_collection_that_is_not_there_is_noted() {
+    fn a_missing_folder_of_histories_gives_a_note() {
         let mut notes = Vec::new();
         assert_eq!(
             all(Some(Path::new("does/not/exist")), &mut notes).len(),
-            LARGE.len()
+            GENERATED.len()
         );
         assert!(notes.len() == 1 && notes[0].contains("does/not/exist"));
     }

@@ -1,4 +1,4 @@
-//! The table, for people, for `xtask/docs/speed.md`, and for programs.
+//! Prints the figures as a text table, a Markdown table or JSON.
 
 use serde::Serialize;
 use synod_reports::figure::Figure;
@@ -6,20 +6,19 @@ use synod_reports::table::{self, rounded};
 
 use super::goals::{self, Better, Goal, Standing};
 
-/// What goes to standard output.
+/// The output format of `bench`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, clap::ValueEnum)]
 pub enum Format {
-    /// A table.
+    /// A text table
     #[default]
     Human,
-    /// A table for `xtask/docs/speed.md`.
+    /// A Markdown table
     Markdown,
-    /// The array of `synod bench --format json`, with floors, aims and how each figure stands to
-    /// them.
+    /// The array of `synod bench --format json`, with each figure's floor, aim and standing
     Json,
 }
 
-/// Prints the figures, and notes behind them.
+/// Prints the figures and then the notes. `about` is the line above a table.
 pub fn print(figures: &[Figure], notes: &[String], format: Format, about: &str) {
     let heading = ["figure", "unit", "median", "min..max", "floor", "aim", ""];
     let rows: Vec<_> = figures.iter().map(row).collect();
@@ -27,7 +26,7 @@ pub fn print(figures: &[Figure], notes: &[String], format: Format, about: &str) 
         Format::Json => println!(
             "{}",
             serde_json::to_string_pretty(&figures.iter().map(Line::new).collect::<Vec<_>>())
-                .expect("plain data")
+                .expect("figures serialise to JSON")
         ),
         Format::Human => print!("{about}\n\n{}", table::plain(&heading, &rows)),
         Format::Markdown => print!("{about}\n\n{}", table::markdown(&heading, &rows)),
@@ -40,7 +39,7 @@ pub fn print(figures: &[Figure], notes: &[String], format: Format, about: &str) 
     }
 }
 
-/// A figure as JSON.
+/// A figure and its goal, as printed in JSON.
 #[derive(Serialize)]
 struct Line<'a> {
     #[serde(flatten)]
@@ -53,7 +52,7 @@ struct Line<'a> {
 impl<'a> Line<'a> {
     fn new(figure: &'a Figure) -> Self {
         let goal = goals::of(&figure.name);
-        let standing = match goal.map(|goal| goal.judge(figure.median)) {
+        let standing = match goal.map(|goal| goal.compare(figure.median)) {
             None => "no goal",
             Some(Standing::Missed) => "missed",
             Some(Standing::Met) => "met",
@@ -92,7 +91,7 @@ fn standing(goal: &Goal, value: f64) -> String {
         Better::More => 1.0 - value / goal.floor,
         Better::Less => value / goal.floor - 1.0,
     };
-    match goal.judge(value) {
+    match goal.compare(value) {
         Standing::Aim => "aim met".to_owned(),
         Standing::Met => "met".to_owned(),
         Standing::Missed => format!("MISSED by {:.0} %", (100.0 * by).ceil()),
@@ -104,7 +103,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_says_how_far_off_a_figure_is() {
+    fn a_row_shows_by_how_much_a_floor_is_missed() {
         let last = |name: &str, value: f64| row(&Figure::new(name, "", &[value]))[6].clone();
         assert_eq!(last("seeds of the mix", 2_880.0), "MISSED by 20 %");
         assert_eq!(last("seeds of the mix", 3_600.0), "met");
@@ -113,12 +112,12 @@ mod tests {
     }
 
     #[test]
-    fn json_has_the_fields_of_the_command_and_the_goals() {
+    fn json_has_the_fields_of_synod_bench_and_of_the_goal() {
         let figure = Figure::new("two workers against one", "times as fast", &[1.7]);
-        let line = serde_json::to_value(Line::new(&figure)).expect("plain data");
+        let line = serde_json::to_value(Line::new(&figure)).unwrap();
         let fields: Vec<&str> = line
             .as_object()
-            .expect("an object")
+            .unwrap()
             .keys()
             .map(String::as_str)
             .collect();

@@ -1,5 +1,5 @@
-//! The histories that are hard for one search or the other, each decided by the portfolio, by each
-//! search alone, and by the plain search that is the yardstick.
+//! `bench-searches`: times the linearizability checker on histories that are hard for at least one
+//! search. Runs the full checker, each search alone, and the textbook search as a baseline.
 
 use std::fs;
 use std::path::Path;
@@ -16,10 +16,8 @@ use synod_linearizability::history::jsonl;
 use synod_linearizability::history::recorded::History;
 use synod_sweep::bench::alone::seconds_of;
 
-/// Prints a line for each; or writes them into a folder, the verdict at the end of the name.
-///
-/// # Errors
-/// When a verdict is wrong, or a file cannot be written.
+/// Prints the timings for each history whose name contains `only`, and returns an error for a wrong
+/// verdict. Given a `folder`, writes the histories there as `good-NAME.jsonl` or `bad-NAME.jsonl`.
 pub fn run(only: &str, folder: Option<&Path>) -> Result<(), String> {
     for known in all() {
         if !known.name.contains(only) {
@@ -43,7 +41,7 @@ fn write(folder: &Path, known: &Known) -> Result<(), String> {
 
 fn measure(known: &Known) -> Result<(), String> {
     let history = &known.history;
-    let (report, seconds) = least(&mut || check(history, Budget::default()));
+    let (report, seconds) = fastest_of_five(&mut || check(history, Budget::default()));
     let verdict = match report.verdict {
         Verdict::Linearizable => Some(true),
         Verdict::NotLinearizable { .. } => Some(false),
@@ -53,22 +51,22 @@ fn measure(known: &Known) -> Result<(), String> {
         "{:24} {} {seconds:9.3} s {verdict:?} {:?}",
         known.name, known.linearizable, report.methods
     );
-    let alone = |name: &str, search: &mut dyn FnMut(&Partition<'_>) -> Option<bool>| {
-        let (found, seconds) = least(&mut || each_key(history, search));
+    let time_search = |name: &str, search: &mut dyn FnMut(&Partition<'_>) -> Option<bool>| {
+        let (found, seconds) = fastest_of_five(&mut || check_each_key(history, search));
         println!("{:>24} {seconds:15.3} s {found:?}", name);
         found.is_none_or(|found| found == known.linearizable)
     };
-    let ended = |ending: Ending| match ending {
+    let verdict_of = |ending: Ending| match ending {
         Ending::Linearizable { .. } => Some(true),
         Ending::Stuck { .. } => Some(false),
         Ending::Exhausted(_) => None,
     };
     let budget = Budget::default();
-    let right = [
-        alone("breadth", &mut |partition| {
+    let is_correct = [
+        time_search("breadth", &mut |partition| {
             let mut machine = RegisterMachine::new(partition);
             let Partition { steps, events, .. } = partition;
-            ended(search(
+            verdict_of(search(
                 &mut machine,
                 steps,
                 events,
@@ -76,42 +74,42 @@ fn measure(known: &Known) -> Result<(), String> {
                 budget,
             ))
         }),
-        alone("depth", &mut |partition| {
+        time_search("depth", &mut |partition| {
             let mut machine = RegisterMachine::new(partition);
-            ended(depth_first(
+            verdict_of(depth_first(
                 &mut machine,
                 &partition.steps,
                 &partition.events,
                 budget,
             ))
         }),
-        alone("plain", &mut |partition| {
+        time_search("plain", &mut |partition| {
             let mut machine = RegisterMachine::new(partition);
             plain(&mut machine, &partition.steps, budget).ok()
         }),
     ];
-    if right.contains(&false) || verdict.is_some_and(|verdict| verdict != known.linearizable) {
+    if is_correct.contains(&false) || verdict.is_some_and(|verdict| verdict != known.linearizable) {
         return Err(format!("{}: a verdict is wrong", known.name));
     }
     Ok(())
 }
 
-/// The least of several measurements, of those that are short: the first of them pays for memory
-/// that the process gets for the first time.
-fn least<T>(work: &mut dyn FnMut() -> T) -> (T, f64) {
-    let (mut given, mut seconds) = seconds_of(&mut *work);
+/// Returns the result of `work` and its lowest time in seconds. Repeats only work that takes at
+/// most half a second, because the first measurement includes page faults for new memory.
+fn fastest_of_five<T>(work: &mut dyn FnMut() -> T) -> (T, f64) {
+    let (result, mut seconds) = seconds_of(&mut *work);
     for _ in 0..4 {
         if seconds > 0.5 {
             break;
         }
-        let (again, less) = seconds_of(&mut *work);
-        (given, seconds) = (again, seconds.min(less));
+        seconds = seconds.min(seconds_of(&mut *work).1);
     }
-    (given, seconds)
+    (result, seconds)
 }
 
-/// Key by key, until one is not linearizable or not known to be.
-fn each_key(
+/// Runs `search` on each key. Returns `Some(false)` at the first key that is not linearizable, and
+/// otherwise `None` if any key is undecided.
+fn check_each_key(
     history: &History,
     search: &mut dyn FnMut(&Partition<'_>) -> Option<bool>,
 ) -> Option<bool> {

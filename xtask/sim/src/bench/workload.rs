@@ -1,8 +1,8 @@
-//! The work that is measured, frozen. Figures are of the same work only while nothing here changes;
-//! whoever changes it says so beside the figures.
+//! The fixed workload of the benchmark. Figures are comparable only while nothing here changes, so
+//! state any change next to the published figures.
 //!
-//! All checks are on. The mix is that of `scenarios/`, which may grow: what keeps it from being
-//! thinned for speed is here, the share of runs in which each fault kind must take effect.
+//! All checks are on. The default suite is not fixed, because scenarios may be added. To keep it
+//! from getting faster by injecting fewer faults, each fault kind has a minimum rate here.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,73 +13,73 @@ use synod_reports::figure::Figure;
 use synod_scenario::load::parse;
 use synod_sweep::bench::alone::Work;
 
-/// What five replicas go through; its run is the one that is copied, too.
+/// The scenario of the five-replica figure. The figure for copying a run also uses it.
 const FIVE_REPLICAS: &str = include_str!("five-replicas.toml");
 
-/// The adapters of other engines, and the options of their sweeps. With snapshots most runs of omnipaxos end early, by a
-/// bug that it has.
+/// The third-party adapters and their sweep options. With snapshots, a known bug of omnipaxos ends
+/// most of its runs early.
 pub const SUBJECTS: [(&str, &[&str]); 3] = [
     ("omnipaxos", &["--set", "subject.snapshots=off"]),
     ("openraft", &[]),
     ("raft", &[]),
 ];
 
-/// How much of everything.
+/// The amount of work for each figure.
 pub struct Size {
-    /// Messages of the hosts that ping each other.
+    /// The number of messages between the pinging hosts.
     pings: u64,
-    /// Seeds of the five replicas.
+    /// The seeds of the five-replica scenario.
     five: Range<u64>,
-    /// Seeds of the mix, far from those that others use.
-    pub mix: Range<u64>,
-    /// Seeds of the mix that tell how often each fault kind takes effect: a rate of some 15 % is
-    /// known to a point only from thousands.
+    /// The seeds of the default suite. No other sweep of this project uses them.
+    pub suite: Range<u64>,
+    /// The seeds that measure how often each fault kind takes effect. Estimating a rate of 15% to
+    /// within a percentage point takes thousands of runs.
     pub rates: Option<Range<u64>>,
     idle_seconds: u64,
     copies: u32,
-    /// What the engine alone agrees on.
+    /// The number of commands that the engine alone commits.
     pub commands: u64,
-    /// The commands in the log that a node starts with: a million are some 60 MB.
-    pub logged: u64,
+    /// The number of commands in the log that a node recovers. A million take about 60 MB.
+    pub log_commands: u64,
 }
 
-/// The measurement that counts.
-pub const WHOLE: Size = Size {
+/// The workload of the published figures.
+pub const FULL: Size = Size {
     pings: 5_000_000,
     five: 500_000..500_060,
-    mix: 500_000..500_200,
+    suite: 500_000..500_200,
     rates: Some(502_000..504_000),
     idle_seconds: 4_000,
     copies: 400,
     commands: 500_000,
-    logged: 16_000_000,
+    log_commands: 16_000_000,
 };
 
-/// A look.
+/// The workload of `--quick`.
 pub const QUICK: Size = Size {
     pings: 2_000_000,
     five: 500_000..500_020,
-    mix: 500_000..500_060,
+    suite: 500_000..500_060,
     rates: None,
     idle_seconds: 1_000,
     copies: 100,
     commands: 50_000,
-    logged: 500_000,
+    log_commands: 500_000,
 };
 
-/// What a build that counts does, to be built once more for it: with other seeds than are measured.
-/// What it did far less of than of the rest would be built to be small, and not fast.
-pub const REHEARSAL: Size = Size {
+/// The training workload for profile-guided optimisation, with other seeds than are measured. Its
+/// parts must be balanced, because the compiler optimises rarely run code for size.
+pub const TRAINING: Size = Size {
     five: 700_000..700_020,
-    mix: 700_000..700_300,
-    idle_seconds: WHOLE.idle_seconds,
-    commands: WHOLE.commands,
+    suite: 700_000..700_300,
+    idle_seconds: FULL.idle_seconds,
+    commands: FULL.commands,
     ..QUICK
 };
 
-/// In how many of a hundred runs of the mix each fault kind must take effect. Jumps of the wall clock
-/// do not count where nobody reads it.
-const RATES: [(&str, f64); 38] = [
+/// The minimum percentage of runs of the default suite in which each fault kind must take effect.
+/// Wall-clock jumps are not listed, because the built-in engine does not read the wall clock.
+const MIN_RATES: [(&str, f64); 38] = [
     ("bit-rot", 15.0),
     ("campaign", 0.3),
     ("clock-drift", 15.0),
@@ -120,11 +120,8 @@ const RATES: [(&str, f64); 38] = [
     ("write-failure", 10.0),
 ];
 
-/// The work of one thread.
-///
-/// # Errors
-/// When the frozen scenario cannot be read any more.
-pub fn alone(size: &Size) -> Result<Work, String> {
+/// Returns the workload of the single-threaded figures.
+pub fn single_thread(size: &Size) -> Result<Work, String> {
     let scenario = parse("bench/five-replicas", FIVE_REPLICAS, &[], &names())
         .map_err(|error| error.to_string())?;
     let idle = Span::from_secs(size.idle_seconds);
@@ -138,27 +135,29 @@ pub fn alone(size: &Size) -> Result<Work, String> {
     })
 }
 
-/// The name of the figure of fault rates.
+/// The name of the figure that counts the fault kinds that reach their minimum rate.
 pub const KINDS: &str = "fault kinds at their frozen rates";
-/// What that figure is when no kind is below its rate.
-#[expect(clippy::cast_precision_loss, reason = "there are some dozens")]
-pub const ALL_KINDS: f64 = RATES.len() as f64;
+/// The value of that figure when every fault kind reaches its minimum rate.
+#[expect(clippy::cast_precision_loss, reason = "the count is small")]
+pub const ALL_KINDS: f64 = MIN_RATES.len() as f64;
 
-/// How many of the fault kinds keep to their rates, and what is to be said about the others.
-/// `found` has percentages of runs.
+/// Returns the figure [`KINDS`], and a note for each fault kind below its minimum rate. `found` has
+/// the percentage of runs in which each kind took effect.
 pub fn rates(found: &BTreeMap<String, f64>) -> (Figure, Vec<String>) {
     let of = |kind: &str| found.get(kind).copied().unwrap_or(0.0);
-    let below = RATES.iter().filter(|(kind, least)| of(kind) < *least);
+    let below = MIN_RATES
+        .iter()
+        .filter(|(kind, minimum)| of(kind) < *minimum);
     let notes: Vec<String> = below
-        .map(|(kind, least)| {
+        .map(|(kind, minimum)| {
             format!(
-                "{kind} took effect in {:.1} % of the runs, below its {least} %",
+                "{kind} took effect in {:.1} % of the runs, below its minimum of {minimum} %",
                 of(kind)
             )
         })
         .collect();
-    #[expect(clippy::cast_precision_loss, reason = "there are some dozens")]
-    let kept = (RATES.len() - notes.len()) as f64;
+    #[expect(clippy::cast_precision_loss, reason = "the count is small")]
+    let kept = (MIN_RATES.len() - notes.len()) as f64;
     (Figure::new(KINDS, "kinds", &[kept]), notes)
 }
 
@@ -167,34 +166,36 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_frozen_scenario_can_be_read() {
-        let work = alone(&WHOLE).expect("it can");
+    fn the_five_replica_scenario_parses() {
+        let work = single_thread(&FULL).unwrap();
         let plan = synod_scenario::plan::draw::draw(&work.scenario, 1);
         assert_eq!(plan.cluster.replicas, 5);
         assert!(plan.nemesis.len() > 5, "{} faults", plan.nemesis.len());
     }
 
     #[test]
-    fn every_fault_kind_has_a_rate_and_a_lower_one_is_found() {
+    fn every_fault_kind_has_a_minimum_rate_and_a_lower_rate_is_reported() {
         use synod_adapter::catalog::{default_subject, find};
         use synod_adapter::contract::Links;
         use synod_core::world::tally::Effect;
-        // What is told is never drawn, and the mix's subject does not read the wall clock and has no
-        // sessions that could end.
-        let subject = find(default_subject()).expect("it is there");
+        // Overrides are scripted and never drawn. The default engine does not read the wall clock,
+        // and its links have no connections that could break.
+        let subject = find(default_subject()).unwrap();
         assert!(!subject.reads_wall_clock() && subject.links() == Links::Datagrams);
-        let out = [Effect::Override, Effect::ClockJump, Effect::Disconnect];
-        let drawn = Effect::ALL.iter().filter(|one| !out.contains(one));
+        let excluded = [Effect::Override, Effect::ClockJump, Effect::Disconnect];
+        let drawn = Effect::ALL
+            .iter()
+            .filter(|effect| !excluded.contains(effect));
         let kinds: Vec<&str> = drawn.map(|effect| effect.name()).collect();
         assert!(
             kinds
                 .iter()
-                .all(|kind| RATES.iter().any(|(name, _)| name == kind)),
-            "a kind has no rate yet"
+                .all(|kind| MIN_RATES.iter().any(|(name, _)| name == kind)),
+            "a fault kind has no minimum rate"
         );
-        let mut found: BTreeMap<String, f64> = RATES
+        let mut found: BTreeMap<String, f64> = MIN_RATES
             .iter()
-            .map(|(kind, least)| ((*kind).to_owned(), *least))
+            .map(|(kind, minimum)| ((*kind).to_owned(), *minimum))
             .collect();
         let (all, none) = rates(&found);
         assert_eq!((all.median, none), (ALL_KINDS, vec![]));

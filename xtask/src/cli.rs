@@ -1,0 +1,124 @@
+//! The command line of `cargo xtask`.
+
+use std::process::{Command, ExitCode};
+
+use clap::{Args, Parser};
+
+use crate::cargo::DevBuild;
+use crate::{
+    check_install, ci, compare_profiles, harness_template, mutants, pgo, run_in_workspace,
+    subjects, suite_weights, tidy,
+};
+
+/// Development commands.
+#[derive(Parser)]
+#[command(name = "xtask", bin_name = "cargo xtask")]
+enum Task {
+    /// Run the checks that a change must pass: formatting, lints, tests and short sweeps
+    Ci(ci::Arguments),
+    /// Check the repository rules that rustfmt and clippy do not cover
+    Tidy,
+    /// Rewrite the golden digests after an intended change to runs
+    Bless(Forwarded),
+    /// Verify that each check detects a known injected bug with all other checks off
+    #[command(alias = "alone")]
+    CheckIsolation(Forwarded),
+    /// Verify the detection claims in sim/docs/bugs-of-others.md
+    #[command(alias = "published")]
+    PublishedBugs(Forwarded),
+    /// Click through HTML reports in a headless browser
+    Browser(Forwarded),
+    /// Create a package with `synod new-harness`, then build, test and sweep it
+    #[command(alias = "guest")]
+    HarnessTemplate(harness_template::Arguments),
+    /// Verify that debug and release builds give the same digests
+    CompareProfiles,
+    /// Install `synod` from a git URL and from `cargo package` output, and run a sweep with each
+    CheckInstall,
+    /// Search random schedules of in-memory replicas for a violation
+    Explore(Forwarded),
+    /// Visit every state of small, bounded models of the replicas
+    #[command(alias = "worlds")]
+    ModelCheck(Forwarded),
+    /// Measure how many mutants of the engine a short sweep or the engine's tests detect
+    Mutants(mutants::Arguments),
+    /// Suggest scenario weights for the default suite from the results of `synod hunt`
+    #[command(alias = "portfolio")]
+    SuiteWeights(suite_weights::Arguments),
+    /// Sweep the adapters of third-party engines, and print their results and speed
+    Subjects(subjects::Arguments),
+    /// Measure speed with the profile-guided build and compare it with the goals
+    Bench(Forwarded),
+    /// Time each linearizability search on histories with many concurrent operations
+    #[command(alias = "pending")]
+    BenchSearches(Forwarded),
+    /// Build `synod` with profile-guided optimisation (about 20 minutes) and print its folder
+    Dist,
+}
+
+/// The arguments of a command that `xtask-sim` parses and runs, including `--help`.
+#[derive(Args)]
+#[command(disable_help_flag = true)]
+struct Forwarded {
+    #[arg(allow_hyphen_values = true, trailing_var_arg = true, hide = true)]
+    arguments: Vec<String>,
+}
+
+/// Parses the command line and runs the command.
+pub fn main() -> ExitCode {
+    let task = Task::parse();
+    run_in_workspace(|root| match task {
+        Task::Ci(arguments) => ci::run(root, &arguments),
+        Task::Tidy => tidy::run(root),
+        Task::HarnessTemplate(arguments) => harness_template::run(root, &arguments),
+        Task::CompareProfiles => compare_profiles::run(),
+        Task::CheckInstall => check_install::run(root),
+        Task::Mutants(arguments) => mutants::run(root, &arguments),
+        Task::SuiteWeights(arguments) => suite_weights::run(&arguments),
+        Task::Subjects(arguments) => subjects::run(root, &arguments),
+        Task::Dist => pgo::build().map(|folder| println!("{}", folder.display())),
+        Task::Bless(_)
+        | Task::CheckIsolation(_)
+        | Task::PublishedBugs(_)
+        | Task::Browser(_)
+        | Task::Explore(_)
+        | Task::ModelCheck(_)
+        | Task::Bench(_)
+        | Task::BenchSearches(_) => forward(),
+    })
+}
+
+/// Builds `xtask-sim`, runs it with this program's arguments, and exits with its status.
+fn forward() -> Result<(), String> {
+    let status = Command::new(DevBuild::new()?.xtask_sim)
+        .args(std::env::args_os().skip(1))
+        .status()
+        .map_err(|error| format!("cannot start xtask-sim: {error}"))?;
+    match status.code() {
+        Some(code) => std::process::exit(code),
+        None => Err(format!("xtask-sim failed with {status}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn released_commands_and_flags_still_parse() {
+        for line in [
+            "ci --without-tests",
+            "alone",
+            "published",
+            "guest --speed",
+            "worlds --world restart --tell",
+            "pending --only a",
+            "portfolio hunt.jsonl --runs 10",
+            "mutants --most 3 --by tests",
+            "explore --help",
+        ] {
+            let parsed = Task::try_parse_from(["xtask"].into_iter().chain(line.split(' ')));
+            assert!(parsed.is_ok(), "{line}");
+        }
+    }
+}

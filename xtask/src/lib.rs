@@ -1,0 +1,22 @@
+//! Development commands. `cargo xtask --help` lists them.
+//!
+//! This package does not depend on the engine or the simulator, so it builds quickly and still
+//! works while they do not compile. Commands that need the simulator as a library are in the
+//! package `xtask-sim`, which also uses the public items of this library.
+
+mod cargo;
+mod check_install;
+mod ci;
+mod cli;
+mod compare_profiles;
+mod harness_template;
+mod mutants;
+pub mod pgo;
+mod process;
+pub mod subjects;
+mod suite_weights;
+mod tidy;
+mod workspace;
+
+pub use cli::main;
+pub use workspace::run_in_workspace;
