@@ -17,7 +17,7 @@ jobs:
       matrix:
         os: [ubuntu-latest, macos-latest]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 40
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v7
       - run: rustup toolchain install stable --profile minimal --component clippy,rustfmt && rustup default stable
@@ -25,22 +25,22 @@ jobs:
         with:
           path: |
             ~/.cargo/registry
-            target
+            target/debug
           key: ${{ matrix.os }}-${{ hashFiles('Cargo.lock') }}
-      - run: .ci/run
-      - name: What failed
+      - run: .ci/run --full
+      - name: Upload logs and failing runs
         if: failure()
         uses: actions/upload-artifact@v7
         with:
           name: synod-${{ matrix.os }}
-          path: target/synod/
+          path: target/ci/
           if-no-files-found: ignore
   oldest-rust:
     runs-on: ubuntu-latest
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v7
-      - name: The rust-version of Cargo.toml
+      - name: Install the rust-version of Cargo.toml
         run: |
           version=$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)
           rustup toolchain install "$version" --profile minimal
