@@ -472,7 +472,7 @@ fn injected_bugs_fail_the_expected_assertion() {
         ),
         (
             Bug::AcceptDoesNotRaisePromise,
-            "contract VotesCountUnderADurablePromise",
+            "contract AckNeedsDurablePromise",
         ),
         (Bug::ResentAcceptAckedAtOnce, "contract TwoBMessageHasVote"),
         (Bug::CommitOverHole, "contract AppliedPrefixIsContiguous"),
