@@ -1,5 +1,6 @@
-//! `synod bench`: the figures of speed, of the scenarios as they are here. `cargo xtask bench`
-//! holds a frozen workload against floors.
+//! `synod bench`: measures the simulator's speed on the current scenario library.
+//!
+//! `cargo xtask bench` is the regression test: it compares a frozen workload with fixed minimums.
 
 use std::num::NonZero;
 
@@ -19,10 +20,10 @@ use crate::exit;
 use crate::options::{Format, Global, WorkOptions, document};
 use crate::terminal::{self, fail, print, warn};
 
-/// What the five replicas go through.
+/// The scenario for the five-replica measurements.
 const SCENARIO: &str = "safety/weather-5";
 
-/// The seeds of the mix when none are named.
+/// The seeds of the default suite without `--seeds`.
 const SEEDS: Seeds = Seeds {
     start: 500_000,
     end: 500_200,
@@ -36,25 +37,26 @@ Examples:
   synod bench --times 9 --format json
   synod bench --times 1 --seeds 0..50
 
-All checks are on, and CPU seconds count. Two workers against one is of the wall clock: measure on \
-                        an idle machine.")]
+All checks are enabled. Figures are based on CPU time, except the speed-up from one worker to two, \
+which is based on wall time and needs an idle machine.")]
 pub struct BenchArgs {
-    /// Measure each figure so many times
+    /// The number of measurements per figure
     #[arg(long, env = "SYNOD_TIMES", value_name = "N", default_value = "5")]
     times: NonZero<u64>,
-    /// Seeds of the mix in one measurement: A..B or random:N [default: 500000..500200]
+    /// The seeds for one measurement of the default suite: A..B or random:N [default:
+    /// 500000..500200]
     #[arg(long, env = "SYNOD_SEEDS", value_name = "SEEDS")]
     seeds: Option<SeedsArgument>,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
 }
 
-/// Runs the command.
+/// Runs `synod bench` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &BenchArgs, global: &Global) -> u8 {
     if cfg!(debug_assertions) {
-        warn("this is a debug build: its figures say nothing");
+        warn("this is a debug build, so the figures are not representative; use --release");
     }
     match figures(arguments, global) {
         Ok(found) => {
@@ -63,7 +65,7 @@ pub fn run(arguments: &BenchArgs, global: &Global) -> u8 {
                 Format::Json => print(&document(&found, Format::Json)),
                 Format::Jsonl => found
                     .iter()
-                    .for_each(|one| print(&document(one, Format::Jsonl))),
+                    .for_each(|figure| print(&document(figure, Format::Jsonl))),
             }
             exit::PASSED
         }

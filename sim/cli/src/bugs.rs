@@ -1,4 +1,4 @@
-//! `synod bugs`: the bugs that can be planted.
+//! `synod bugs`: lists and describes the bugs that can be injected into an engine.
 
 use clap::{Args, Subcommand};
 use synod_adapter::catalog::default_subject;
@@ -16,18 +16,21 @@ use crate::terminal::{fail, print, say};
 Examples:
   synod bugs list
   synod bugs show accept-below-promise
-  synod sweep --bug accept-below-promise       plant it")]
+  synod sweep --bug accept-below-promise       inject the bug
+
+An injected bug is a deliberate mistake in an engine that is off unless --bug names it. It shows \
+whether the scenarios and checks would catch such a mistake.")]
 pub struct BugsArgs {
-    /// The engine
+    /// The engine whose bugs to show
     #[arg(
         long,
         env = "SYNOD_SUBJECT",
-        value_name = "NAME",
+        value_name = "ENGINE",
         default_value_t = default_subject().to_owned(),
         global = true,
     )]
     subject: String,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t, global = true)]
     format: Format,
     #[command(subcommand)]
@@ -36,16 +39,16 @@ pub struct BugsArgs {
 
 #[derive(Subcommand, Clone, Debug)]
 enum Action {
-    /// All of them
+    /// List all bugs
     List,
-    /// All that is known of one
+    /// Describe one bug
     Show {
-        /// The bug
+        /// The bug's name
         name: String,
     },
 }
 
-/// Runs the command.
+/// Runs `synod bugs` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &BugsArgs) -> u8 {
     let subject = &arguments.subject;
@@ -61,7 +64,7 @@ pub fn run(arguments: &BugsArgs) -> u8 {
         }
         Action::List => {
             if cards.is_empty() {
-                say(&format!("no bugs can be planted in `{subject}`"));
+                say(&format!("`{subject}` has no injectable bugs"));
             }
             let rows: Vec<_> = cards
                 .iter()
@@ -84,7 +87,7 @@ pub fn run(arguments: &BugsArgs) -> u8 {
             Some(card) if format != Format::Human => print(&document(card, format)),
             Some(card) => print(&format!(
                 "{}\n  {}\n  component   {}\n  class       {}\n  difficulty  {}\n  source      \
-                 {}\n  plant it    {} sweep --bug {}\n",
+                 {}\n  inject with {} sweep --bug {}\n",
                 card.name,
                 card.behaviour,
                 card.component,

@@ -1,5 +1,5 @@
-//! `synod check-history`: linearizability of a recorded history, with an answer for people, for
-//! programs, and as a picture.
+//! `synod check-history`: checks a recorded history for linearizability, and reports the result as
+//! text, JSON or an HTML timeline.
 
 use std::path::PathBuf;
 use std::time::Instant;
@@ -22,70 +22,72 @@ use synod_sweep::page::history::of_history;
 
 use crate::{exit, history_source, terminal, units};
 
-/// The formats, the conventions, and examples.
+/// The end of `check-history --help`.
 const AFTER_HELP: &str = "\
 Formats: JSON (one object per event, as lines or an array), EDN, Jepsen's history.txt and \
-jepsen.log, and Porcupine's call/return operations as JSON. A file may be gzipped, and UTF-8, \
-UTF-16 or Latin-1. Jepsen's [key value] tuples are recognised in every format and model.
+jepsen.log, and Porcupine's call/return operations as JSON. A file may be gzipped, and encoded in \
+UTF-8, UTF-16 or Latin-1. Jepsen's [key value] tuples are recognised in every format and model.
 
-Conventions: an ok took effect; a fail had no effect; an info, or a call without a return, may \
-take effect at any later time, or never. Registers start as nil, counters as 0, and sets and \
-queues empty. A warning names the flag whenever the verdict rests on a default.
+Conventions: an `ok` operation took effect, and a `fail` had no effect. An `info`, or a call \
+without a return, may take effect at any later time, or never. Registers start as nil, counters as \
+0, and sets and queues empty. If the verdict depends on a default convention, a warning names the \
+flag that changes it.
 
-mutex: acquire and release are a cas from free to taken, and back.
+mutex: `acquire` is a compare-and-set from free to held, and `release` the reverse.
 
-set: an ok of add or remove may carry true or false: whether it changed the set. contains returns \
-true or false; read returns all of the set, as a list or a set.
+set: a successful `add` or `remove` may return whether it changed the set. `contains` returns true \
+or false. `read` returns the whole set, as a list or a set.
 
-queue: a dequeue of nil found it empty, unless --nil unknown. drain dequeues until the queue is \
-empty, and returns the values in order.
+queue: a `dequeue` that returns nil found the queue empty, unless --nil is `unknown`. `drain` \
+dequeues until the queue is empty, and returns the values in order.
 
-multi-register: `:f :txn, :value [[:read :x nil] [:write :y 2]]`; reads see earlier writes of the \
-same transaction, and a read of nil says what --nil says.
+multi-register: a transaction is written `:f :txn, :value [[:read :x nil] [:write :y 2]]`. Reads \
+see earlier writes of the same transaction, and --nil applies to them.
 
 Exit status: 0 linearizable, 1 not linearizable, 2 unreadable input, 3 budget exhausted, 4 no \
 operation succeeded.
 
 Examples:
   synod check-history history.jsonl --model kv
-  synod check-history jepsen.log --model register --picture why.html
+  synod check-history jepsen.log --model register --html timeline.html
   synod check-history history.edn --model multi-register --initial 0
   synod check-history history.txt.gz --model counter
   synod check-history etcd-report/ --model kv";
 
 const TIME_FIELD: &str = "time_field";
 
-/// What `check-history` takes.
+/// Arguments of `check-history`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = AFTER_HELP, arg = time_field_arg())]
 pub struct CheckHistoryArgs {
-    /// The history, a report folder of etcd's robustness tests, or `-` for standard input
+    /// A history file, a report folder of etcd's robustness tests, or `-` for standard input
     pub file: PathBuf,
-    /// What the operations are on
+    /// The data type that the operations act on
     #[arg(long, value_parser = model_parser())]
     pub model: ModelArg,
-    /// How the history is written
+    /// The format of the history
     #[arg(long, value_enum, default_value = "auto")]
     pub input: InputArg,
-    /// What a failed cas says if it carries no `saw`, `mismatch` or error [default: no-effect]
-    #[arg(long, value_enum, value_name = "WHAT")]
+    /// The meaning of a failed cas that has no `saw`, `mismatch` or error field [default:
+    /// no-effect]
+    #[arg(long, value_enum, value_name = "MEANING")]
     pub failed_cas: Option<FailedCasArg>,
-    /// What a read of nil says. The default is `unknown` for a Jepsen test, which is a history with
-    /// a nemesis or `[key value]` tuples, as in Knossos. It is `absent` otherwise, and for queues and
-    /// get/put stores
-    #[arg(long, value_enum, value_name = "WHAT")]
+    /// The meaning of a read that returns nil. As in Knossos, the default is `unknown` for a Jepsen
+    /// test (a history with a nemesis or `[key value]` tuples). It is `absent` for other histories,
+    /// and for queues and get/put stores
+    #[arg(long, value_enum, value_name = "MEANING")]
     pub nil: Option<NilArg>,
-    /// The value at the start, of every key, as the history writes values; sets and queues are
+    /// The initial value of every key, in the history's own syntax. Sets and queues always start
     /// empty
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub initial: Option<String>,
-    /// How the answer is written
+    /// The output format
     #[arg(long, value_enum, default_value = "human", env = "SYNOD_FORMAT")]
     pub format: FormatArg,
-    /// Draw the history into this HTML file, and why it is not linearizable
-    #[arg(long, value_name = "FILE")]
+    /// Write an HTML timeline of the history and of any violation to this file
+    #[arg(long, visible_alias = "html", value_name = "FILE")]
     pub picture: Option<PathBuf>,
-    /// Millions of steps that finding a verdict may take, over all keys
+    /// The limit on search steps over all keys, in millions
     #[arg(
         long,
         value_name = "N",
@@ -94,7 +96,7 @@ pub struct CheckHistoryArgs {
         env = "SYNOD_BUDGET",
     )]
     pub budget: u64,
-    /// Megabytes that finding a verdict may take, beside the history
+    /// The limit on the search's memory in megabytes, excluding the history itself
     #[arg(
         long,
         value_name = "N",
@@ -110,20 +112,20 @@ pub struct CheckHistoryArgs {
 pub enum ModelArg {
     /// One register: read, write, compare-and-set, append, delete
     Register,
-    /// A register for every key
+    /// One register per key
     Kv,
     /// A lock: acquire, release
     Mutex,
-    /// A set: add, remove, contains, and read, which returns all of it; or a set for every key
+    /// A set, or one per key: add, remove, contains, read
     Set,
-    /// A queue, first in first out: enqueue, dequeue, drain; or a queue for every key
+    /// A FIFO queue, or one per key: enqueue, dequeue, drain
     Queue,
-    /// Registers under transactions: txn, a list of [read key value] and [write key value]
+    /// Registers with transactions: txn, a list of [read key value] and [write key value]
     MultiRegister,
 }
 
 impl ModelArg {
-    /// What a history of it is about.
+    /// Returns the corresponding model of the checker.
     #[must_use]
     pub fn model(self) -> Model {
         match self {
@@ -153,32 +155,33 @@ pub enum InputArg {
 /// The `--failed-cas` of `check-history`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailedCasArg {
-    /// Another value was there than it expected
+    /// The register held a value other than the expected one
     Mismatch,
-    /// It had no effect, and says nothing of the state
+    /// The cas had no effect, and reveals nothing about the state
     NoEffect,
 }
 
 /// The `--nil` of `check-history`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NilArg {
-    /// Nothing was there
+    /// The key had no value
     Absent,
-    /// It says nothing
+    /// The result is unknown, so the read matches any state
     Unknown,
 }
 
 /// The `--format` of `check-history`.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FormatArg {
-    /// For people
+    /// Human-readable text
     Human,
     /// One JSON object
     Json,
 }
 
-// Users can build `CheckHistoryArgs` with a literal and match `ModelArg` exhaustively, so neither can
-// grow. `--time-field` and `--model counter` are therefore read from the matches, in `run_parsed`.
+// Users can build `CheckHistoryArgs` with a literal and match `ModelArg` exhaustively, so neither
+// can grow. `--time-field` and `--model counter` are therefore read from the matches, in
+// `run_parsed`.
 
 fn time_field_arg() -> Arg {
     Arg::new(TIME_FIELD).long("time-field").value_name("NAME").display_order(5).help(
@@ -189,7 +192,7 @@ fn time_field_arg() -> Arg {
 
 fn model_parser() -> impl TypedValueParser<Value = ModelArg> {
     let counter = PossibleValue::new(DataType::Counter.name())
-        .help("An integer: add, incr, decr, read; or a counter for every key");
+        .help("An integer, or one per key: add, incr, decr, read");
     let models = ModelArg::value_variants()
         .iter()
         .filter_map(ValueEnum::to_possible_value);
@@ -197,7 +200,7 @@ fn model_parser() -> impl TypedValueParser<Value = ModelArg> {
         .map(|name| ModelArg::from_str(&name, false).unwrap_or(ModelArg::Register))
 }
 
-/// Runs the command with `args` and the options that only the program's `matches` hold.
+/// Like [`run`], and also applies the options that exist only in `matches`.
 pub(super) fn run_parsed(args: &CheckHistoryArgs, matches: &ArgMatches) -> u8 {
     let mut options = read_options(args);
     if let Some((_, matches)) = matches.subcommand() {
@@ -227,9 +230,10 @@ fn read_options(args: &CheckHistoryArgs) -> ReadOptions {
     options
 }
 
-/// Checks and prints. The status is 0 for a linearizable history, 1 for one that is not, 2 for
-/// unreadable input, 3 if the budget did not suffice, 4 if no operation succeeded, and 70 if the
-/// picture cannot be written.
+/// Runs `synod check-history` and returns the exit status.
+///
+/// The status is 0 for a linearizable history, 1 for a violation, 2 for unreadable input, 3 if the
+/// budget ran out, 4 if no operation succeeded, and 70 if the HTML file cannot be written.
 #[must_use]
 pub fn run(args: &CheckHistoryArgs) -> u8 {
     run_with(args, read_options(args))
@@ -284,11 +288,12 @@ fn run_with(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
             )
         }
         FormatArg::Human => {
-            human(verdict, history, &report, why.as_ref(), seconds) + &taken(history, conventions)
+            verdict_text(verdict, history, &report, why.as_ref(), seconds)
+                + &conventions_text(history, conventions)
         }
         FormatArg::Json => {
-            let mut answer = machine(verdict, history, &report, why.as_ref(), seconds);
-            convention(&mut answer, history, conventions);
+            let mut answer = verdict_json(verdict, history, &report, why.as_ref(), seconds);
+            insert_conventions(&mut answer, history, conventions);
             answer.insert("warnings".into(), warnings.clone().into());
             format!("{:#}\n", Value::Object(answer))
         }
@@ -297,7 +302,7 @@ fn run_with(args: &CheckHistoryArgs, options: ReadOptions) -> u8 {
     for warning in &warnings {
         terminal::warn(warning);
     }
-    if draw(args, verdict, history, why.as_ref()) {
+    if write_picture(args, verdict, history, why.as_ref()) {
         status
     } else {
         exit::HARNESS
@@ -334,7 +339,9 @@ fn check_picture(args: &CheckHistoryArgs) -> Result<(), String> {
         .try_for_each(|file| guard.file("--picture", file))
 }
 
-fn draw(
+/// Writes the `--picture` file, if one was requested. Prints an error and returns `false` on
+/// failure.
+fn write_picture(
     args: &CheckHistoryArgs,
     verdict: &str,
     history: &History,
@@ -360,19 +367,39 @@ fn reason(exhausted: Exhausted) -> String {
     format!("the search gave up: {exhausted}; raise it with {option}")
 }
 
-fn human(
+/// Lists how many keys each algorithm decided, such as ` (keys decided by log order: 3)`.
+fn methods_text(report: &Report) -> String {
+    // In the order of `Method`.
+    let names = [
+        "log order",
+        "zone algorithm",
+        "breadth-first search",
+        "depth-first search",
+        "unique-value check",
+    ];
+    let used: Vec<String> = names
+        .into_iter()
+        .zip(report.methods)
+        .filter(|(_, keys)| *keys > 0)
+        .map(|(name, keys)| format!("{name}: {keys}"))
+        .collect();
+    if used.is_empty() {
+        String::new()
+    } else {
+        format!(" (keys decided by {})", used.join(", "))
+    }
+}
+
+fn verdict_text(
     verdict: &str,
     history: &History,
     report: &Report,
     why: Option<&Explanation>,
     seconds: f64,
 ) -> String {
-    let [witness, zones, search, depth, unique] = report.methods;
     let (keys, operations) = (history.keys.len(), history.operations.len());
     let mut answer = format!(
-        "{}: {operations} {} on {keys} {} in {:.3} ms (by the log's order {witness}, by zones \
-         {zones}, by unique values {unique}, by breadth-first search {search}, by depth-first \
-         search {depth})\n",
+        "{}: {operations} {} on {keys} {} in {:.3} ms{}\n",
         verdict,
         if operations == 1 {
             "operation"
@@ -380,7 +407,8 @@ fn human(
             "operations"
         },
         if keys == 1 { "key" } else { "keys" },
-        seconds * 1e3
+        seconds * 1e3,
+        methods_text(report)
     );
     if let Verdict::Unknown { key, reason: why } = report.verdict {
         answer += &format!(
@@ -393,36 +421,39 @@ fn human(
         answer += &text::explanation(history, why);
     }
     if report.certified {
-        answer +=
-            "  certified: a search that knows nothing of unique values finds no order either\n";
+        answer += "  certified: an independent search also found no valid order\n";
     }
     if let Some(log) = report.log {
         answer += &format!(
-            "  a finding of its own, which says nothing about linearizability: {}\n",
+            "  separate finding, which does not affect the verdict: {}\n",
             text::refuted(history, log.refuted)
         );
     }
     answer
 }
 
-/// What the words of the history were taken to mean.
-fn taken(history: &History, conventions: Conventions) -> String {
+/// Describes the conventions that the history was read with.
+fn conventions_text(history: &History, conventions: Conventions) -> String {
     format!(
-        "  taken: a failed cas as {} (--failed-cas), a read of nil as {} (--nil), and {} at the \
-         start (--initial)\n",
+        "  conventions: a failed cas is {} (--failed-cas), a nil read is {} (--nil), the initial \
+         value is {} (--initial)\n",
         conventions.failed_cas.name(),
         conventions.nil.name(),
         text::value(history, history.initial, 80)
     )
 }
 
-fn convention(answer: &mut Map<String, Value>, history: &History, conventions: Conventions) {
+fn insert_conventions(
+    answer: &mut Map<String, Value>,
+    history: &History,
+    conventions: Conventions,
+) {
     answer.insert("failed_cas".into(), conventions.failed_cas.name().into());
     answer.insert("nil".into(), conventions.nil.name().into());
     answer.insert("initial".into(), history.values.json(history.initial));
 }
 
-fn machine(
+fn verdict_json(
     verdict: &str,
     history: &History,
     report: &Report,

@@ -1,4 +1,4 @@
-//! `synod crash-points`: a short run is struck at every boundary of what its replicas ask for.
+//! `synod crash-points`: injects a crash at every send and disk operation of a short run.
 
 use std::path::{Path, PathBuf};
 
@@ -9,7 +9,7 @@ use synod_core::run::crash_points::{
     ALL_SUBSETS_UP_TO, Bounds, Crossed, Found, Survey, crash_points,
 };
 use synod_core::world::watch::Window;
-use synod_reports::table::{self, grouped};
+use synod_reports::table::{self, count, grouped};
 use synod_scenario::choices::strike::Blow;
 use synod_sweep::cost::cpu_of_this;
 use synod_sweep::file::put;
@@ -26,40 +26,53 @@ use crate::scenario_warnings::warn_about_scenarios;
 use crate::terminal::{self, fail, invocation, print, quoted, say};
 use crate::units;
 
-/// What is walked when nothing is named.
-const USUAL: &str = "storage/crash-points";
+/// The default scenario.
+const DEFAULT_SCENARIO: &str = "storage/crash-points";
 
 /// The default of `--out`.
-const USUAL_OUT: &str = "target/synod/crash-points";
+const DEFAULT_OUT: &str = "target/synod/crash-points";
 
 /// Arguments of `crash-points`.
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
-  synod crash-points                                       the run that is made for it
+  synod crash-points
   synod crash-points --bug accepted-before-fsync --max-fail 1
   synod crash-points --bug fsync-retry-trusted --checks client --max-fail 1
   synod crash-points storage/crash-points --subject abd --limit 20000
   synod crash-points smoke/healthy-3 --seed 7 --limit 500 --format json
 
-A quiet run is walked event by event. After each thing that a replica sends or asks of its disk, \
-and after each change of its disk has ended, it is struck in a fork: killed, without power, \
-without power together with all others, and each operation of its disk fails once. Of what no sync \
-covers every subset survives once, of more than four things nothing, everything, each alone and \
-each one missing. All checks judge what becomes of it. A failure leaves a reproducer, which \
-`synod replay` runs.
+A crash point follows each send, each submitted disk operation and each completed disk change. At \
+every point, the run is forked once for each kind of crash, and each fork runs to its end under \
+the usual checks. With up to four unsynced changes, every subset survives in some fork. With more, \
+the subsets are none, all, each alone, and all but each. Every distinct failure gets a reproducer \
+for `synod replay`. The scenario must not be one that expects a failure.
 
-The ledger names each operation under way and each time between two, by class of files, and says \
-how often it was struck by what. Exit 3 when the budget of forks did not suffice, 4 when no check \
-of --only judged anything. A scenario that is there to fail a check that judges is refused.")]
+The table has a row per window: a disk operation in progress, or the gap between two operations, \
+on one class of files. Its columns count how often the window occurred, and the crashes injected \
+into it:
+  kill         the replica's process is killed
+  power-loss   the replica loses power
+  outage       all replicas lose power, and the others lose their unsynced data
+  outage-kept  all replicas lose power, and the others keep their unsynced data
+  io-error     the replica's next disk operation fails
+
+Exit status: 1 if a fork failed, 3 if --limit was reached or a fork was inconclusive, 4 if no \
+crash was injected or a check in --only had nothing to check.")]
 pub struct CrashPointsArgs {
-    /// The scenario
-    #[arg(value_name = "SCENARIO", default_value = USUAL)]
+    /// A scenario file or name
+    #[arg(value_name = "SCENARIO", default_value = DEFAULT_SCENARIO)]
     scenario: String,
-    /// Its seed
-    #[arg(long, env = "SYNOD_SEED", value_name = "S", default_value_t = 0, value_parser = units::count::<u64>(..))]
+    /// The seed to run the scenario with
+    #[arg(
+        long,
+        env = "SYNOD_SEED",
+        value_name = "S",
+        default_value_t = 0,
+        value_parser = units::count::<u64>(..),
+    )]
     seed: u64,
-    /// Forks at most
+    /// The maximum number of forks
     #[arg(
         long,
         env = "SYNOD_LIMIT",
@@ -68,7 +81,7 @@ pub struct CrashPointsArgs {
         value_parser = units::count::<u64>(1..),
     )]
     limit: u64,
-    /// End after so many ways to fail
+    /// Stop after this many distinct failures
     #[arg(
         long,
         env = "SYNOD_MAX_FAIL",
@@ -77,29 +90,29 @@ pub struct CrashPointsArgs {
         value_parser = units::count::<u64>(1..),
     )]
     max_fail: u64,
-    /// Where reproducers go
+    /// The folder for reproducers
     #[arg(
         long,
         short,
         env = "SYNOD_OUT",
         value_name = "DIR",
-        default_value = USUAL_OUT
+        default_value = DEFAULT_OUT
     )]
     out: PathBuf,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
     run: RunOptions,
 }
 
-/// Runs the command.
+/// Runs `synod crash-points` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
     let settings = arguments.run.settings(vec![arguments.scenario.clone()]);
     if settings.strategy.is_some() {
-        let message = "--strategy has no effect here: a run is struck at every boundary, and draws \
-                       nothing; leave it out (or unset SYNOD_STRATEGY)";
+        let message = "--strategy has no effect here, because crash points are enumerated and not \
+                       drawn at random: remove it, or unset SYNOD_STRATEGY";
         return fail(exit::USAGE, message);
     }
     let (source, spec, judges) = match planned(&settings, arguments) {
@@ -120,7 +133,7 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
     let Some(survey) = survey else {
         return fail(
             exit::USAGE,
-            &format!("there is no subject {:?}", spec.subject),
+            &format!("there is no engine named {:?}", spec.subject),
         );
     };
     let spent = cpu_of_this()
@@ -130,49 +143,48 @@ pub fn run(arguments: &CrashPointsArgs, global: &Global) -> u8 {
     match arguments.format {
         Format::Human => print(&text(&survey, seconds)),
         format @ (Format::Json | Format::Jsonl) => {
-            print(&document(&value(&survey, seconds), format));
+            print(&document(&to_json(&survey, seconds), format));
         }
     }
     for found in &survey.found {
-        match write(source.as_ref(), &spec, judges, found, arguments) {
+        match write_reproducer(source.as_ref(), &spec, judges, found, arguments) {
             Ok(line) => say(&line),
             Err(message) => return fail(exit::HARNESS, &message),
         }
     }
     if let Some(strike) = survey.nondeterministic.first() {
-        let message =
-            format!("struck at {strike}, a fork ended in one way and a straight line in another");
+        let message = format!(
+            "nondeterminism: the fork with a crash at {strike} ended differently when it was \
+             replayed from the start"
+        );
         return fail(exit::NONDETERMINISTIC, &message);
     }
     let vacuous = spec.jury.vacuous(|name| survey.compared.contains(name));
     if !survey.found.is_empty() {
         exit::FAILED
     } else if survey.forks == 0 {
-        fail(exit::VACUOUS, "no replica was struck")
+        fail(exit::VACUOUS, "no crash was injected")
     } else if !vacuous.is_empty() {
         let names = vacuous.join("`, `");
-        let message = format!("`{names}` compared nothing in any fork: name another check");
+        let message = format!("`{names}` had nothing to check in any fork: choose another check");
         fail(exit::VACUOUS, &message)
     } else if survey.left_out > 0 {
         let message = format!(
-            "at least {} strikes were left out: raise --limit",
+            "at least {} crashes were skipped: raise --limit",
             grouped(survey.left_out)
         );
         fail(exit::INCONCLUSIVE, &message)
     } else if survey.undecided > 0 {
-        fail(
-            exit::INCONCLUSIVE,
-            "no check could decide some of the forks",
-        )
+        fail(exit::INCONCLUSIVE, "some forks were inconclusive")
     } else {
         exit::PASSED
     }
 }
 
-/// Checks `out` and the reproducers that are there already, any of which may be written again.
+/// Checks that `out` is writable, including its existing reproducers, which may be overwritten.
 fn check_output(settings: &Settings, out: &Path) -> Result<(), String> {
     // A run that passes writes nothing, so it works in a read-only folder unless `--out` is given.
-    if out == Path::new(USUAL_OUT) && !out.exists() {
+    if out == Path::new(DEFAULT_OUT) && !out.exists() {
         return Ok(());
     }
     let entries = std::fs::read_dir(out).into_iter().flatten().flatten();
@@ -187,22 +199,25 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
     let selection = shelf::select(settings)?;
     warn_about_scenarios(settings);
     let [name] = selection.names.as_slice() else {
-        return Err(format!("`{}` is not one scenario", arguments.scenario));
+        return Err(format!(
+            "`{}` must match exactly one scenario",
+            arguments.scenario
+        ));
     };
     let mut source = shelf::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = spec_of(settings, drawn);
     if let Some(check) = expected(&spec.plan, &spec.jury, spec.checks) {
         return Err(format!(
-            "`{name}` is there to fail `{check}`, and only a run that passes can be struck: take a \
-             scenario without `fails`, such as {USUAL}"
+            "`{name}` is expected to fail `{check}`, but crash points need a passing run: use a \
+             scenario without `fails`, such as {DEFAULT_SCENARIO}"
         ));
     }
     Ok((source, spec, judges))
 }
 
-/// Writes the reproducer, and says what was found and how to run it.
-fn write(
+/// Writes the reproducer of a failure. Returns a description that ends with the replay command.
+fn write_reproducer(
     source: &dyn Source,
     spec: &RunSpec,
     judges: Judges,
@@ -223,12 +238,18 @@ fn write(
         found.record.message.as_deref().unwrap_or_default()
     );
     for strike in &found.strikes {
-        out.push_str(&format!("  struck at {strike}\n"));
+        out.push_str(&format!("  crash injected at {strike}\n"));
+    }
+    if found.strikes.is_empty() {
+        out.push_str("  the run fails without any injected crash\n");
+    } else {
+        let (first, forks) = (grouped(found.forks), count(found.count, "fork"));
+        out.push_str(&format!(
+            "  first seen in fork {first}; {forks} failed this way\n"
+        ));
     }
     out.push_str(&format!(
-        "  fork {} was the first of {} that fail so\nReproduce with: {} replay {}",
-        grouped(found.forks),
-        grouped(found.count),
+        "Reproduce with: {} replay {}",
         invocation(),
         quoted(&path.to_string_lossy())
     ));
@@ -237,26 +258,33 @@ fn write(
 
 fn text(survey: &Survey, seconds: f64) -> String {
     let heading = [
-        "window", "seen", "kill", "power", "outage", "kept", "fails", "dark",
+        "window",
+        "seen",
+        "kill",
+        "power-loss",
+        "outage",
+        "outage-kept",
+        "io-error",
+        "not covered because",
     ];
     let row = |(window, crossed): (&Window, &Crossed)| {
         let counts = [crossed.seen].into_iter().chain(crossed.blows).map(grouped);
         let name = [window.to_string()].into_iter();
         name.chain(counts)
-            .chain([dark(crossed).unwrap_or_default()])
+            .chain([uncovered_reason(crossed).unwrap_or_default()])
             .collect()
     };
     let rows: Vec<Vec<String>> = survey.windows.iter().map(row).collect();
     let mut out = table::plain(&heading, &rows);
     out.push_str(&format!(
-        "{} runs walked, {} boundaries found, {} more with nothing new since one that was\n",
-        grouped(survey.walked),
+        "crash points: {} found, {} more skipped as equivalent; passes over the run: {}\n",
         grouped(survey.points),
-        grouped(survey.same)
+        grouped(survey.same),
+        grouped(survey.walked)
     ));
     out.push_str(&format!(
-        "{} deaths with something unsynced, at most {} things; {} with more than {}, of which a \
-         sample survives\n",
+        "crashes with unsynced changes: {} (at most {} at once); {} had more than {}, so only some \
+         subsets were tried\n",
         grouped(survey.loose),
         survey.loosest,
         grouped(survey.sampled),
@@ -267,18 +295,31 @@ fn text(survey: &Survey, seconds: f64) -> String {
         .map(|(blow, times)| format!("{} {}", blow.name(), grouped(times)))
         .collect();
     out.push_str(&format!(
-        "{} forks ({}) in {seconds:.1} CPU seconds; {} left out, {} undecided; {} ways to fail\n",
-        grouped(survey.forks),
+        "{} ({}) in {seconds:.1} CPU seconds; {} skipped, {} inconclusive; {}\n",
+        count(survey.forks, "fork"),
         blows.join(", "),
         grouped(survey.left_out),
         grouped(survey.undecided),
-        survey.found.len()
+        count(survey.found.len() as u64, "distinct failure")
     ));
     out
 }
 
-/// Why no blow fell into a window, if none did.
-fn dark(crossed: &Crossed) -> Option<String> {
+/// Returns why no crash was injected into a window, or `None` if one was.
+fn uncovered_reason(crossed: &Crossed) -> Option<String> {
+    if crossed.blows.iter().any(|times| *times > 0) {
+        return None;
+    }
+    Some(match crossed.after.last() {
+        None => "no crash point in it was tried".to_owned(),
+        Some(last) => {
+            format!("it occurs only after a crash at {last}; no pass continued from there")
+        }
+    })
+}
+
+/// Like [`uncovered_reason`], in the fixed wording of the JSON field `dark`.
+fn uncovered_reason_json(crossed: &Crossed) -> Option<String> {
     if crossed.blows.iter().any(|times| *times > 0) {
         return None;
     }
@@ -291,7 +332,7 @@ fn dark(crossed: &Crossed) -> Option<String> {
     })
 }
 
-fn value(survey: &Survey, seconds: f64) -> Value {
+fn to_json(survey: &Survey, seconds: f64) -> Value {
     let blows = |blows: &[u64]| -> Value {
         let named = Blow::ALL.iter().zip(blows);
         named
@@ -306,7 +347,7 @@ fn value(survey: &Survey, seconds: f64) -> Value {
             "seen": crossed.seen,
             "blows": blows(&crossed.blows),
             "only_after": crossed.after,
-            "dark": dark(crossed),
+            "dark": uncovered_reason_json(crossed),
         })
     };
     let found = |found: &Found| {

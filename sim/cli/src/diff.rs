@@ -1,5 +1,4 @@
-//! `synod diff`: the same runs over two subjects or two builds, and where clients would see another
-//! thing.
+//! `synod diff`: compares what clients observe in the same runs of two engines or two builds.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -33,17 +32,19 @@ use crate::which::{Which, options_of};
 Examples:
   synod diff synod abd --seeds 0..200
   synod diff synod synod+dedup-in-leader-memory safety/weather-3 --seeds 0..100
-  synod diff target/synod/before target/synod/after      two builds: the folders of their sweeps
+  synod diff target/synod/before target/synod/after      compare the sweeps of two builds
 
-Clients see another thing when a run ends otherwise, or when any of them asks or hears another thing \
-in its own order, whatever the time. Subjects are judged by what clients see alone, and folders as \
-they were swept (--checks client). Exit status 1 when clients see another thing in some run.")]
+A run differs if its verdict differs, or if any client's sequence of requests and replies differs. \
+Timing is ignored. An engine runs with only the black-box checks, so sweep with --checks client to \
+compare a result folder with an engine.
+
+Exit status: 1 if any run differs, 4 if the two sides have no run in common.")]
 pub struct DiffArgs {
-    /// A subject, a subject with a planted bug as SUBJECT+BUG, or the folder of a sweep
+    /// An engine, an engine with an injected bug as ENGINE+BUG, or the result folder of a sweep
     a: String,
-    /// What it is compared with
+    /// The other side, in the same forms
     b: String,
-    /// Scenarios, folders of them or files [default: the mix]
+    /// Scenario files, folders, or names in the library [default: the default suite]
     scenarios: Vec<String>,
     /// A range of seeds: A..B [default: 0..500]
     #[arg(
@@ -53,7 +54,7 @@ pub struct DiffArgs {
         allow_hyphen_values = true
     )]
     seeds: Option<SeedsArgument>,
-    /// Override a value of the scenarios, like network.loss=5%
+    /// Override a scenario key, such as network.loss=5% (repeatable)
     #[arg(
         long,
         env = "SYNOD_SET",
@@ -61,21 +62,21 @@ pub struct DiffArgs {
         value_delimiter = ';'
     )]
     set: Vec<String>,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
     work: WorkOptions,
 }
 
-/// So many seeds, unless it is said.
-const SEEDS: u64 = 500;
+/// The number of seeds without `--seeds`.
+const DEFAULT_SEED_COUNT: u64 = 500;
 
-/// What is compared.
+/// One side of the comparison.
 enum Side {
-    /// Runs that were made before.
+    /// The result folder of an earlier sweep.
     Folder(PathBuf),
-    /// Runs that are to be made.
+    /// An engine whose runs have yet to be executed.
     Subject(RunOptions),
 }
 
@@ -90,7 +91,7 @@ impl Side {
             None => (text, None),
         };
         shelf::check_subject(subject)
-            .map_err(|message| format!("{message}, and no folder `{text}`"))?;
+            .map_err(|message| format!("{message}; `{text}` is not a folder either"))?;
         if let Some(bug) = bug
             && !bugs(subject).iter().any(|card| card.name == bug)
         {
@@ -99,7 +100,7 @@ impl Side {
         Ok(Self::Subject(RunOptions {
             subject: Some(subject.to_owned()),
             bug: bug.map(str::to_owned),
-            // A check of what is inside would end a run before its clients see anything.
+            // An internal check could end the run before any client observes the difference.
             checks: Some(Judges::Client),
             set: set.to_vec(),
             ..RunOptions::default()
@@ -107,7 +108,7 @@ impl Side {
     }
 }
 
-/// Runs the command.
+/// Runs `synod diff` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &DiffArgs, global: &Global) -> u8 {
     let halt = terminal::interrupts();
@@ -131,7 +132,7 @@ pub fn run(arguments: &DiffArgs, global: &Global) -> u8 {
         Format::Human => {
             print(&difference.to_string());
             if let Some(worst) = difference.worst.first() {
-                match parting(arguments, &worst.scenario, worst.seed) {
+                match divergence(arguments, &worst.scenario, worst.seed) {
                     Ok(text) => print(&text),
                     Err(failed) => statuses.push(failed.told()),
                 }
@@ -142,7 +143,7 @@ pub fn run(arguments: &DiffArgs, global: &Global) -> u8 {
     exit::worst(&statuses)
 }
 
-/// The runs of both sides.
+/// Reads or executes the runs of both sides.
 fn runs(arguments: &DiffArgs, global: &Global) -> Result<[Vec<RunRecord>; 2], Failed> {
     let (a, b) = (
         Side::of(&arguments.a, &arguments.set)?,
@@ -151,7 +152,7 @@ fn runs(arguments: &DiffArgs, global: &Global) -> Result<[Vec<RunRecord>; 2], Fa
     let is_given = !arguments.scenarios.is_empty() || arguments.seeds.is_some();
     match (&a, &b) {
         (Side::Folder(a), Side::Folder(b)) if is_given => Err(format!(
-            "{} and {} are runs that were made: leave scenarios and --seeds out",
+            "{} and {} are both result folders: remove the scenarios and --seeds",
             a.display(),
             b.display()
         )
@@ -159,17 +160,17 @@ fn runs(arguments: &DiffArgs, global: &Global) -> Result<[Vec<RunRecord>; 2], Fa
         (Side::Folder(a), Side::Folder(b)) => Ok([read(a)?, read(b)?]),
         (Side::Folder(a), Side::Subject(b)) => {
             let before = read(a)?;
-            let after = made_again(arguments, global, b, &before)?;
+            let after = repeat_runs(arguments, global, b, &before)?;
             Ok([before, after])
         }
         (Side::Subject(a), Side::Folder(b)) => {
             let before = read(b)?;
-            let after = made_again(arguments, global, a, &before)?;
+            let after = repeat_runs(arguments, global, a, &before)?;
             Ok([after, before])
         }
         (Side::Subject(a), Side::Subject(b)) => {
-            let before = made(arguments, global, a)?;
-            let after = made_again(arguments, global, b, &before)?;
+            let before = run_selected(arguments, global, a)?;
+            let after = repeat_runs(arguments, global, b, &before)?;
             Ok([before, after])
         }
     }
@@ -179,22 +180,23 @@ fn read(path: &Path) -> Result<Vec<RunRecord>, String> {
     let info = folder::read_info(path)?;
     let records = results(path, &info)?.map(|line| line.map(|(_, line)| line.record));
     let records: Vec<RunRecord> = records.collect::<Result<_, _>>()?;
-    // Of a run that was lost nothing is known but that.
+    // A run that hung or crashed has no client observations in any build.
     let is_lost = |record: &&RunRecord| record.verdict == Verdict::Lost;
     if records
         .iter()
         .any(|record| record.service.is_none() && !is_lost(&record))
     {
         return Err(format!(
-            "{}: the build that made it did not keep what clients saw; sweep anew",
+            "{}: these results are from a build that did not record client observations; run the \
+             sweep again",
             path.display()
         ));
     }
     Ok(records)
 }
 
-/// The runs that were asked for.
-fn made(
+/// Executes the scenarios and seeds that the arguments select.
+fn run_selected(
     arguments: &DiffArgs,
     global: &Global,
     options: &RunOptions,
@@ -204,10 +206,10 @@ fn made(
         Some(seeds) => seeds.resolve(0),
         None => synod_sweep::seeds::Seeds {
             start: 0,
-            end: SEEDS,
+            end: DEFAULT_SEED_COUNT,
         },
     };
-    // Whatever is wrong with a scenario is told before a worker fails of it.
+    // Report scenario errors here, before they make a worker fail.
     let selection = shelf::select(&settings)?;
     warn_about_scenarios(&settings);
     let names = if arguments.scenarios.is_empty() {
@@ -224,24 +226,24 @@ fn made(
             named.chain(mix).collect::<Vec<_>>()
         })
         .collect();
-    make(arguments, global, &settings, &targets)
+    execute(arguments, global, &settings, &targets)
 }
 
-/// The same runs as those, as far as the subject can make them.
-fn made_again(
+/// Repeats the runs in `others` with `options`, skipping scenarios that do not apply to the engine.
+fn repeat_runs(
     arguments: &DiffArgs,
     global: &Global,
     options: &RunOptions,
     others: &[RunRecord],
 ) -> Result<Vec<RunRecord>, Failed> {
-    let able = shelf::select(&options.settings(arguments.scenarios.clone()))?.names;
-    let able: BTreeSet<&str> = able.iter().map(String::as_str).collect();
+    let applicable = shelf::select(&options.settings(arguments.scenarios.clone()))?.names;
+    let applicable: BTreeSet<&str> = applicable.iter().map(String::as_str).collect();
     let both = || {
         others
             .iter()
-            .filter(|record| able.contains(&record.scenario[..]))
+            .filter(|record| applicable.contains(&record.scenario[..]))
     };
-    // A file is found by its path, and named in its runs.
+    // A record has only the scenario's name, but a file outside the library must be loaded by path.
     let given = if arguments.scenarios.is_empty() {
         let names: BTreeSet<&str> = both().map(|record| &record.scenario[..]).collect();
         names.into_iter().map(str::to_owned).collect()
@@ -252,10 +254,10 @@ fn made_again(
     let targets: Vec<Target> = both()
         .map(|record| Target::Scenario(record.scenario.clone(), record.seed))
         .collect();
-    make(arguments, global, &settings, &targets)
+    execute(arguments, global, &settings, &targets)
 }
 
-fn make(
+fn execute(
     arguments: &DiffArgs,
     global: &Global,
     settings: &Settings,
@@ -268,7 +270,7 @@ fn make(
     let halt = terminal::interrupts();
     let bar = terminal::progress(global, Some(targets.len() as u64));
     let mut place = |settings: &Settings| -> Result<Place<'static>, String> {
-        // In this process the source lives as long as the command.
+        // With `--in-process`, the source must live until the command ends.
         let source = shelf::open(settings)?;
         arguments.work.place(Box::leak(source))
     };
@@ -289,8 +291,8 @@ fn make(
     Ok(records)
 }
 
-/// Where clients begin to see another thing in this run.
-fn parting(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, Failed> {
+/// Replays one run on both sides, and describes where their client events first differ.
+fn divergence(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, Failed> {
     let given = Settings {
         scenarios: arguments.scenarios.clone(),
         ..Settings::default()
@@ -304,7 +306,7 @@ fn parting(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, Fa
         match Side::of(name, &arguments.set)? {
             Side::Folder(path) => {
                 say(&format!(
-                    "To see where they part, run `{} replay {}{} -v` with each build",
+                    "To see where they diverge, run `{} replay {}{} -v` with each build",
                     invocation(),
                     which.named(&RunOptions::default()),
                     options_of(&folder::read_info(&path)?.settings)
@@ -317,19 +319,17 @@ fn parting(arguments: &DiffArgs, scenario: &str, seed: u64) -> Result<String, Fa
             }
         }
     }
-    let is_of_client = |line: &Line| {
+    let is_client_event = |line: &Line| {
         let first = line.about.nodes.first();
         line.depth == Depth::Story && first.is_some_and(|name| name.starts_with('c'))
     };
-    let [(one, tale), (two, other)] = &sides[..] else {
+    let [(name_a, log_a), (name_b, log_b)] = &sides[..] else {
         return Ok(String::new());
     };
-    // When it happens counts for nothing.
-    let same = |one: &Line, other: &Line| one.text == other.text;
-    let parting = look::parting((one, tale), (two, other), is_of_client, same);
-    Ok(format!(
-        "\nWhat clients see in {scenario} seed {seed}:{parting}"
-    ))
+    // Ignore the times of the events.
+    let same = |a: &Line, b: &Line| a.text == b.text;
+    let text = look::parting((name_a, log_a), (name_b, log_b), is_client_event, same);
+    Ok(format!("\nClient events in {scenario} seed {seed}:{text}"))
 }
 
 #[cfg(test)]
@@ -341,31 +341,34 @@ mod tests {
     use synod_scenario::load::name_of;
 
     #[test]
-    fn where_sides_part_is_shown_of_a_file_too() {
-        let place = tempfile::tempdir().expect("a folder");
-        let file = place.path().join("x.toml");
+    fn divergence_is_shown_for_a_scenario_outside_the_library() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
+        let file = temp.path().join("x.toml");
         let text = "format = 1\ntitle = \"x\"\nwhy = \"y\"\n[workload]\noperations = 5\n";
-        std::fs::write(&file, text).expect("writes");
+        std::fs::write(&file, text).expect("the file is writable");
         let given = file.display().to_string();
         let words = ["synod", "diff", "synod", "abd", &given, "--in-process"];
-        let command = Cli::try_parse_from(words).expect("they are right").command;
+        let command = Cli::try_parse_from(words)
+            .expect("the arguments are valid")
+            .command;
         let Command::Diff(arguments) = command else {
             panic!("{command:?}")
         };
         let name = name_of(&file);
-        let text = parting(&arguments, &name, 0).expect("both run it");
-        let heading = format!("What clients see in {name} seed 0:");
+        let text = divergence(&arguments, &name, 0).expect("both engines run the scenario");
+        let heading = format!("Client events in {name} seed 0:");
         assert!(text.contains(&heading), "{text}");
     }
 
     #[test]
-    fn a_reproducer_has_a_seed_of_its_own() {
+    fn reproducer_is_rejected_as_a_scenario() {
         let repro = concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/../tests/reproducers/accept-below-promise.toml"
         );
         let words = "synod -q diff synod synod --in-process --seeds 0..1";
-        let cli = Cli::try_parse_from(words.split(' ').chain([repro])).expect("they are right");
+        let cli =
+            Cli::try_parse_from(words.split(' ').chain([repro])).expect("the arguments are valid");
         let Command::Diff(arguments) = cli.command else {
             panic!("{:?}", cli.command)
         };

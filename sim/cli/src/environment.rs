@@ -1,5 +1,7 @@
-//! Options that come from the environment: what is wrong with a value is told with the variable that
-//! holds it, and of all variables at once. The parser names the option alone, and ends at the first.
+//! Reports invalid `SYNOD_*` environment variables.
+//!
+//! `clap` stops at the first invalid value and names only the flag, which confuses a user who never
+//! typed that flag. This module names every variable that has an invalid value.
 
 use std::ffi::{OsStr, OsString};
 
@@ -8,23 +10,23 @@ use clap::{Arg, Command, Error};
 
 use crate::terminal::say;
 
-/// Says which variables hold values that are refused, when the command line was because of a value.
-pub fn explain(error: &Error, command: Command, arguments: &[OsString]) {
+/// If `error` is about an invalid value, prints each environment variable that has one.
+pub fn report_invalid_variables(error: &Error, command: Command, arguments: &[OsString]) {
     if !matches!(
         error.kind(),
         ErrorKind::ValueValidation | ErrorKind::InvalidValue
     ) {
         return;
     }
-    let command = chosen(command, arguments);
-    let said: Vec<&OsStr> = arguments.iter().map(OsString::as_os_str).collect();
-    for line in wrong(&command, &said, |name| std::env::var_os(name)) {
+    let command = selected_subcommand(command, arguments);
+    let typed: Vec<&OsStr> = arguments.iter().map(OsString::as_os_str).collect();
+    for line in invalid_variables(&command, &typed, |name| std::env::var_os(name)) {
         say(&line);
     }
 }
 
-/// The subcommand that these arguments begin.
-fn chosen(mut command: Command, arguments: &[OsString]) -> Command {
+/// Returns the innermost subcommand that `arguments` name.
+fn selected_subcommand(mut command: Command, arguments: &[OsString]) -> Command {
     command.build();
     for word in arguments.iter().skip(1) {
         let Some(inner) = word.to_str().and_then(|word| command.find_subcommand(word)) else {
@@ -35,10 +37,10 @@ fn chosen(mut command: Command, arguments: &[OsString]) -> Command {
     command
 }
 
-/// A line for each variable that holds what its option does not take, unless the option is given.
-fn wrong(
+/// Returns a message for each variable with an invalid value, unless its flag is in `typed`.
+fn invalid_variables(
     command: &Command,
-    said: &[&OsStr],
+    typed: &[&OsStr],
     variable: impl Fn(&OsStr) -> Option<OsString>,
 ) -> Vec<String> {
     let mut lines = Vec::new();
@@ -49,7 +51,7 @@ fn wrong(
         let Some(value) = variable(name) else {
             continue;
         };
-        if is_given(option, said) || !option.get_action().takes_values() {
+        if is_given(option, typed) || !option.get_action().takes_values() {
             continue;
         }
         let alone = Command::new("synod").no_binary_name(true);
@@ -63,18 +65,18 @@ fn wrong(
         }
         let (name, value) = (name.to_string_lossy(), value.to_string_lossy());
         lines.push(if value.is_empty() {
-            format!("{name} is set in the environment, and empty: unset it, or give it a value for --{long}")
+            format!("{name} is set in the environment but empty: unset it, or set it to a value for --{long}")
         } else {
-            format!("{name}={value} in the environment is where --{long} has this from: change or unset it")
+            format!("{name}={value} in the environment is not a valid value for --{long}: change or unset it")
         });
     }
     lines
 }
 
-/// Whether the option stands among the arguments, so that the environment does not count.
-fn is_given(option: &Arg, said: &[&OsStr]) -> bool {
+/// Returns whether `option` is on the command line, where it overrides its environment variable.
+fn is_given(option: &Arg, typed: &[&OsStr]) -> bool {
     let (long, short) = (option.get_long(), option.get_short());
-    said.iter().any(|word| {
+    typed.iter().any(|word| {
         let word = word.to_string_lossy();
         let is_long = long.is_some_and(|long| {
             word.strip_prefix("--")
@@ -93,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_variable_with_a_wrong_value_is_named() {
+    fn every_variable_with_an_invalid_value_is_named() {
         let option = |long: &'static str, name: &'static str| {
             Arg::new(long)
                 .long(long)
@@ -114,13 +116,13 @@ mod tests {
             _ => None,
         };
         let of = |words: &[&str]| {
-            let said: Vec<&OsStr> = words.iter().map(OsStr::new).collect();
-            wrong(&command, &said, variable)
+            let typed: Vec<&OsStr> = words.iter().map(OsStr::new).collect();
+            invalid_variables(&command, &typed, variable)
         };
         let all = of(&["x"]);
         assert_eq!(all.len(), 3, "{all:?}");
         assert!(all[0].starts_with("X_JOBS=x in the environment"), "{all:?}");
-        assert!(all[1].contains("X_SEEDS is set in the environment, and empty"));
+        assert!(all[1].contains("X_SEEDS is set in the environment but empty"));
         assert_eq!(of(&["x", "--seeds=1", "-m3", "--jobs", "1"]), [""; 0]);
     }
 }

@@ -1,4 +1,4 @@
-//! Exit statuses: their meanings and which of several wins.
+//! The exit statuses, and their precedence.
 
 use synod_check::verdict::HARNESS as HARNESS_CHECK;
 use synod_reports::record::Verdict;
@@ -6,23 +6,23 @@ use synod_reports::summary::{Ending, Failure, Summary};
 
 /// Every run passed.
 pub const PASSED: u8 = 0;
-/// A property failed.
+/// A property was violated.
 pub const FAILED: u8 = 1;
-/// Usage, or something that cannot be read.
+/// The command line is invalid, or an input cannot be read.
 pub const USAGE: u8 = 2;
-/// A budget ran out.
+/// A checker's budget or a run's event budget ran out.
 pub const INCONCLUSIVE: u8 = 3;
-/// Nothing ran, or something that had to happen never did.
+/// Nothing ran, or a required fault, milestone or check never occurred.
 pub const VACUOUS: u8 = 4;
-/// Unequal digests.
+/// Two executions of the same run had different digests.
 pub const NONDETERMINISTIC: u8 = 5;
-/// The harness itself failed.
+/// Synod itself failed, or could not write its output.
 pub const HARNESS: u8 = 70;
-/// Interrupted, results kept.
+/// The command was interrupted. The results so far are kept.
 pub const INTERRUPTED: u8 = 130;
 
-/// Which status wins over which.
-const RANKS: [u8; 6] = [
+/// The statuses in order of precedence, highest first.
+const PRECEDENCE: [u8; 6] = [
     HARNESS,
     NONDETERMINISTIC,
     FAILED,
@@ -31,18 +31,21 @@ const RANKS: [u8; 6] = [
     INCONCLUSIVE,
 ];
 
-/// The one of these that wins over the others.
+/// Returns the status with the highest precedence, or [`PASSED`] if there is none. [`USAGE`] has no
+/// precedence and is ignored.
 #[must_use]
 pub fn worst(statuses: &[u8]) -> u8 {
-    let found = RANKS.into_iter().find(|rank| statuses.contains(rank));
+    let found = PRECEDENCE
+        .into_iter()
+        .find(|status| statuses.contains(status));
     found.unwrap_or(PASSED)
 }
 
-/// The status of a summary.
+/// Returns the exit status of a sweep.
 #[must_use]
 pub fn of_summary(summary: &Summary) -> u8 {
-    let is_ours = |failure: &Failure| failure.check == HARNESS_CHECK;
-    if summary.failures.iter().any(is_ours) {
+    let is_harness_failure = |failure: &Failure| failure.check == HARNESS_CHECK;
+    if summary.failures.iter().any(is_harness_failure) {
         return HARNESS;
     }
     match summary.ending() {
@@ -55,7 +58,7 @@ pub fn of_summary(summary: &Summary) -> u8 {
     }
 }
 
-/// The status of one run.
+/// Returns the exit status of one run. `check` is the check that failed, if any.
 #[must_use]
 pub fn of_run(verdict: Verdict, check: Option<&str>) -> u8 {
     match verdict {
@@ -82,14 +85,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_several_statuses_the_worst_wins() {
+    fn worst_returns_the_status_with_the_highest_precedence() {
         assert_eq!(worst(&[INCONCLUSIVE, FAILED, PASSED]), FAILED);
         assert_eq!(worst(&[FAILED, HARNESS]), HARNESS);
         assert_eq!(worst(&[PASSED]), PASSED);
     }
 
     #[test]
-    fn the_worst_wins() {
+    fn summary_status_follows_the_precedence() {
         let mut summary = Tally::new().finish(&BTreeMap::new(), Cost::default(), false);
         assert_eq!(of_summary(&summary), VACUOUS, "nothing ran");
         summary.runs = 100;

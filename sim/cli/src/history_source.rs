@@ -1,4 +1,4 @@
-//! Opens what `check-history` is given: a file, a pipe, standard input, or a report folder of etcd's
+//! Opens the input of `check-history`: a file, a pipe, standard input, or a report folder of etcd's
 //! robustness tests.
 
 use std::fs::{self, File};
@@ -17,7 +17,7 @@ const CLIENT_FILES: [&str; 2] = ["operations.json", "operations.json.gz"];
 /// The only file of a client that watched and sent no request.
 const WATCH_FILE: &str = "watch.json";
 
-/// How long a named pipe may be without a writer.
+/// How long to wait for a named pipe to get a writer.
 const PIPE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Reads the history at `path`. An error starts with the file that it concerns.
@@ -27,8 +27,8 @@ pub fn load(path: &Path, options: ReadOptions) -> Result<LoadedHistory, String> 
     let mut reader = HistoryReader::new(options);
     if let Some(report) = enclosing_report(path) {
         return Err(format!(
-            "{}: this file holds the requests of one client, which cannot be checked without those \
-             of the others; name the whole report: {}",
+            "{}: this file has the requests of only one client, which cannot be checked without \
+             those of the others; pass the whole report: {}",
             path.display(),
             report.display()
         ));
@@ -47,10 +47,10 @@ pub fn load(path: &Path, options: ReadOptions) -> Result<LoadedHistory, String> 
     reader.finish().map_err(|error| located(path, error))
 }
 
-/// The name and the file of requests of each client in the folder `report`, sorted by name.
+/// Returns the name and request file of each client in the folder `report`, sorted by name.
 ///
-/// Only a client with nothing but watches is left out. For any other client the file is listed even
-/// if it is missing, so that reading it reports the cause.
+/// A client that only watched is omitted. For any other client the file is listed even if it is
+/// missing, so that reading it reports the cause.
 pub fn client_files(report: &Path) -> Vec<(String, PathBuf)> {
     let names = |folder: &Path| {
         let entries = fs::read_dir(folder)?.flatten();
@@ -76,7 +76,7 @@ pub fn client_files(report: &Path) -> Vec<(String, PathBuf)> {
     clients
 }
 
-/// The report folder, if `file` belongs to one of its several clients.
+/// Returns the report folder if `file` is the request file of one of its several clients.
 fn enclosing_report(file: &Path) -> Option<PathBuf> {
     let file = fs::canonicalize(file).ok()?;
     let report = file.parent()?.parent()?;
@@ -93,7 +93,7 @@ fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     let metadata = fs::metadata(path)?;
     if metadata.is_dir() {
         return Err(refused(
-            "this is a folder without client-*/operations.json: name one of the files in it",
+            "this is a folder without client-*/operations.json: pass one of the files in it",
         ));
     }
     if metadata.is_file() || path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd") {
@@ -102,8 +102,8 @@ fn open(path: &Path) -> io::Result<Box<dyn Read>> {
     match open_pipe(path, &metadata) {
         Some(pipe) => Ok(Box::new(pipe?)),
         None => Err(refused(
-            "this is a device or a pipe that has no writer: to read it, hand it in as standard \
-             input, and name `-`",
+            "this is a device, or a pipe without a writer: redirect it to standard input and pass \
+             `-`",
         )),
     }
 }

@@ -1,4 +1,4 @@
-//! `synod hunt`: how soon each planted bug is found.
+//! `synod hunt`: measures how quickly each injected bug is detected.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -29,27 +29,32 @@ use crate::{exit, units};
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
-  synod hunt                                        every bug
+  synod hunt                                   measure every bug
   synod hunt accept-below-promise --runs 20000 --up-to 0
-  synod hunt --cpu-limit 1m                         at most a CPU minute of search for each bug
-  synod hunt --checks client --format json          by what clients see, contracts and facts off
-  synod hunt --only ghost --until-found             what one checker finds alone
-  synod hunt --until-found --runs 500               the quickest: stop each bug when it is found
-  synod hunt --ablate --runs 500                    what the bugs need: checks, faults, scenarios
+  synod hunt --cpu-limit 1m                    spend at most one CPU minute on each bug
+  synod hunt --checks client --format json     use only the black-box checks
+  synod hunt --only ghost --until-found        see which bugs one check detects alone
+  synod hunt --until-found --runs 500          fastest: stop at each bug's first detection
+  synod hunt --ablate --runs 500               find the checks and faults that each bug needs
 
-Each bug is planted in a fixed number of fresh seeds, and the hunt does not stop at the first \
-detection. A failure counts when the bug had changed something in it. Twenty of those are made \
-again, and all of them if one of the twenty does not count: they must fail so again, and pass \
-without the bug. A bug shifts the timing, so what the engine fails by in other seeds would count \
-too: sweep it first, and name that in `--known`. Intervals are exact \
-(Clopper-Pearson, 95 %). `reached` and `triggered` count runs. Runs that hang, crash or pass their \
-memory are counted apart, as `lost`. `--format jsonl` prints a line for each bug as soon as it is \
-done. Exit 1 when a bug was not detected, or a failure was not the bug's.")]
+Each bug runs on a fixed number of seeds, and the hunt continues after the first detection to \
+measure the detection rate. Confidence intervals are exact (Clopper-Pearson, 95%).
+
+A failing run is a detection only if the bug changed the engine's behaviour in it. Twenty \
+detections are confirmed by re-running them: each must fail again with the bug, and pass without \
+it. If any of them does not, all detections are re-run. A bug also shifts timing, which can expose \
+unrelated failures, so sweep the engine first and list its failures in --known.
+
+In JSON output, `reached` counts the runs that executed the bug's code, `triggered` those in which \
+it changed behaviour, and `lost` those that hung, crashed or ran out of memory. --format jsonl \
+prints each bug as soon as it is done.
+
+Exit status: 1 if a bug was not detected, or if a run failed for a reason other than the bug.")]
 pub struct HuntArgs {
-    /// The bugs [default: all]
+    /// The bugs to measure [default: all]
     #[arg(value_name = "BUG")]
     bugs: Vec<String>,
-    /// Seeds for each bug
+    /// The number of seeds per bug
     #[arg(
         long,
         env = "SYNOD_RUNS",
@@ -58,14 +63,20 @@ pub struct HuntArgs {
         value_parser = units::count::<u64>(1..=1_000_000_000),
     )]
     runs: u64,
-    /// A bug that was not found gets further batches of as many seeds, up to this many in all
-    #[arg(long, env = "SYNOD_UP_TO", value_name = "N", default_value_t = 20_000, value_parser = units::count::<u64>(..))]
+    /// While a bug is undetected, run further batches of seeds, up to this many seeds in total
+    #[arg(
+        long,
+        env = "SYNOD_UP_TO",
+        value_name = "N",
+        default_value_t = 20_000,
+        value_parser = units::count::<u64>(..),
+    )]
     up_to: u64,
-    /// Stop searching for a bug once its runs have used this much CPU time, summed over all workers.
-    /// Confirming its detections and --ablate take extra time [default: no limit]
+    /// Stop searching for a bug once its runs have used this much CPU time, summed over all
+    /// workers. Confirming its detections and --ablate take extra time [default: no limit]
     #[arg(long, env = "SYNOD_CPU_LIMIT", value_name = "TIME", value_parser = units::duration)]
     cpu_limit: Option<Duration>,
-    /// The seeds; overrides --runs
+    /// The seed range; overrides --runs
     #[arg(
         long,
         env = "SYNOD_SEEDS",
@@ -73,28 +84,29 @@ pub struct HuntArgs {
         allow_hyphen_values = true
     )]
     seeds: Option<synod_sweep::seeds::SeedsArgument>,
-    /// Who judges
-    #[arg(long, env = "SYNOD_CHECKS", value_enum, default_value_t)]
-    checks: Judges,
-    /// Only this check judges, or these; contracts are off unless `contract` is one of them
+    /// Run all checks, or only the black-box ones
     #[arg(
         long,
-        env = "SYNOD_ONLY",
-        value_name = "CHECKER",
-        value_delimiter = ','
+        env = "SYNOD_CHECKS",
+        value_enum,
+        value_name = "SCOPE",
+        default_value_t
     )]
+    checks: Judges,
+    /// Run only these checks (comma-separated); the engine's assertions are the check `contract`
+    #[arg(long, env = "SYNOD_ONLY", value_name = "CHECK", value_delimiter = ',')]
     only: Vec<String>,
-    /// Stop each bug at its first detection; the rates then say little
+    /// Stop at each bug's first detection; the detection rates are then unreliable
     #[arg(long, env = "SYNOD_UNTIL_FOUND", value_parser = clap::builder::FalseyValueParser::new())]
     until_found: bool,
-    /// Ask as well which checks and which faults the bugs need: of each bug, ten detections are made
-    /// again with one check alone, and with one kind of fault left out
+    /// Add an ablation study: re-run ten detections of each bug with each check alone, and with
+    /// each kind of fault removed
     #[arg(long, env = "SYNOD_ABLATE", value_parser = clap::builder::FalseyValueParser::new())]
     ablate: bool,
-    /// How choices are made [default: as the scenario says, or at random]
+    /// How a run makes its random decisions [default: as in the scenario, or random]
     #[arg(long, env = "SYNOD_STRATEGY", value_enum, value_name = "NAME")]
     strategy: Option<Strategy>,
-    /// Hunt in this scenario, given once or more [default: the mix]
+    /// Use this scenario or folder (repeatable) [default: the default suite]
     #[arg(
         long,
         env = "SYNOD_SCENARIO",
@@ -102,24 +114,29 @@ pub struct HuntArgs {
         value_delimiter = ';'
     )]
     scenario: Vec<String>,
-    /// The engine
-    #[arg(long, env = "SYNOD_SUBJECT", value_name = "NAME", default_value_t = default_subject().to_owned())]
+    /// The engine to test
+    #[arg(
+        long,
+        env = "SYNOD_SUBJECT",
+        value_name = "ENGINE",
+        default_value_t = default_subject().to_owned(),
+    )]
     subject: String,
-    /// What the engine fails by without any bug, as for `sweep`: such a failure counts for nothing
+    /// A file of failures that occur without an injected bug, as for `sweep`; they are ignored
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
     /// Print a Markdown table
     #[arg(long, env = "SYNOD_MARKDOWN", value_parser = clap::builder::FalseyValueParser::new())]
     markdown: bool,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
     work: WorkOptions,
 }
 
-/// The first seed of a hunt: far from those that sweeps begin with, so that what was tuned on these
-/// is measured on others.
+/// The first seed of a hunt. It is far from the default seeds of a sweep, so that scenarios are not
+/// measured on the seeds that they were tuned on.
 const FIRST_SEED: u64 = 1_000_000;
 
 /// A row of the JSON output.
@@ -133,7 +150,7 @@ struct JsonRow {
     cpu_limit_reached: bool,
 }
 
-/// Runs the command.
+/// Runs `synod hunt` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
     let cards = match select(arguments) {
@@ -167,12 +184,12 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         Ok(scenarios) => scenarios,
         Err(message) => return fail(exit::USAGE, &message),
     };
-    let (known, past) = match arguments.known.as_deref().map(known::read).transpose() {
+    let (known, expired) = match arguments.known.as_deref().map(known::read).transpose() {
         Ok(read) => read.unwrap_or_default(),
         Err(message) => return fail(exit::USAGE, &message),
     };
-    for sentence in past {
-        warn(&sentence);
+    for warning in expired {
+        warn(&warning);
     }
     let halt = terminal::interrupts();
     let (mut rows, mut unsound, mut broken) = (Vec::new(), Vec::new(), None);
@@ -194,14 +211,14 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         };
         let bar = terminal::progress(global, Some(seeds.end - seeds.start));
         let mut open = |settings: &Settings| -> Result<Place<'static>, String> {
-            // In this process the source lives as long as the command.
+            // With `--in-process`, the source must live until the command ends.
             let source = shelf::open(settings)?;
             arguments.work.place(Box::leak(source))
         };
         let counted = hunt_within(&plan, arguments.cpu_limit, &halt, &mut open, &mut |count| {
             bar.set_position(count.runs);
             if count.runs == 1 || count.runs.is_multiple_of(50) {
-                bar.set_message(format!("{}: found {} times", card.name, count.detections));
+                bar.set_message(format!("{}: {} detections", card.name, count.detections));
             }
         });
         bar.finish_and_clear();
@@ -261,8 +278,9 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
         exit::INTERRUPTED
     } else if !unsound.is_empty() {
         let message = format!(
-            "runs failed that the bug had no part in (`unsound`), such as {}. What the engine fails by \
-             without a bug belongs in --known; what a bug does, `Process::bug` has to count",
+            "some runs failed for a reason other than the injected bug (`unsound`), such as {}. If \
+             the engine also fails without the bug, list that failure in --known. Otherwise make \
+             `Process::bug` count every effect of the bug",
             unsound.join(", ")
         );
         fail(exit::FAILED, &message)
@@ -278,7 +296,7 @@ pub fn run(arguments: &HuntArgs, global: &Global) -> u8 {
     }
 }
 
-/// What the table does not say about a bug: why it was missed, or that its search was cut short.
+/// Returns a note on why `bug` was missed or its search was cut short, if either happened.
 fn note(bug: &str, hunted: &Hunted) -> Option<String> {
     let Hunted {
         count,
@@ -322,13 +340,14 @@ mod tests {
     use crate::{Cli, Command};
 
     #[test]
-    fn a_reproducer_is_no_place_to_hunt_in() {
+    fn reproducer_is_rejected_as_a_scenario() {
         let repro = concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/../tests/reproducers/accept-below-promise.toml"
         );
         let words = "synod -q hunt accept-below-promise --in-process --runs 1 --up-to 0 --scenario";
-        let cli = Cli::try_parse_from(words.split(' ').chain([repro])).expect("they are right");
+        let cli =
+            Cli::try_parse_from(words.split(' ').chain([repro])).expect("the arguments are valid");
         let Command::Hunt(arguments) = cli.command else {
             panic!("{:?}", cli.command)
         };

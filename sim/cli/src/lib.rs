@@ -1,9 +1,44 @@
-//! The `synod` command: parses the arguments, runs the subcommand and returns its exit status.
+//! The `synod` command: argument parsing, the subcommands and their terminal output.
+//!
+//! Most programs reach this crate through `synod_sim::main!`, which calls [`main_with`]. [`main`]
+//! runs one command line in the current process and returns its [exit status](exit):
+//!
+//! ```
+//! # use synod_builtin as _;
+//! let arguments = ["synod", "schema", "summary"];
+//! let status = synod_cli::main(arguments.map(Into::into));
+//! assert_eq!(status, synod_cli::exit::PASSED);
+//! ```
+//!
+//! # Layout
+//!
+//! Each subcommand has a module with its `clap` arguments and a `run` function that returns the
+//! exit status. The doc comments of the arguments are the text of `--help`. The work itself is done
+//! by `synod-sweep` and `synod-core`, and most reports are rendered by `synod-reports`.
+//!
+//! | Purpose | Modules |
+//! |---|---|
+//! | run many seeds | [`sweep`], [`merge`], [`triage`], [`diff`], [`crash_points`] |
+//! | debug one run | [`replay`], [`shrink`], [`explain`], [`trace`] |
+//! | write scenarios and adapters | [`scenario`], [`try_scenario`], [`new_harness`], [`schema`] |
+//! | measure the harness | [`bugs`], [`hunt`], [`mod@bench`] |
+//! | check a recorded history | [`check_history`] |
+//! | run scenarios from `cargo test` | [`testing`] |
+//! | shared arguments | [`options`], [`profile`], [`units`], [`which`] |
+//! | shared output | [`terminal`], [`summary`], [`card`], [`exit`] |
+//!
+//! # Conventions
+//!
+//! - Results go to standard output. Progress, warnings and errors go to standard error. Print
+//!   through [`terminal`], which tolerates a closed pipe and escapes CI workflow commands.
+//! - An error message says what is wrong, and what to do about it.
+//! - Commands check their output paths before they start long work.
+//! - Flags, exit statuses and JSON fields are a stable interface. Text for people is not.
 
 #![expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,
-    reason = "the command line is the host: it reads the environment and the clock"
+    reason = "the command runs outside the simulation, so it may read the environment and the clock"
 )]
 
 use std::ffi::OsString;
@@ -54,8 +89,11 @@ use options::Global;
 use synod_adapter::catalog;
 use synod_adapter::process::Subject;
 
-/// Deterministic simulation testing for consensus: sweeps seeds, replays failures, checks
-/// histories.
+/// Deterministic simulation testing for consensus
+///
+/// Synod runs the replicas of an engine on a simulated network, disks and clocks, injects faults,
+/// and checks safety and liveness. A scenario describes the cluster, workload and faults. A run is
+/// one scenario with one seed, and can be replayed exactly.
 #[derive(Parser, Debug)]
 #[command(
     name = "synod",
@@ -66,107 +104,116 @@ use synod_adapter::process::Subject;
 )]
 #[command(after_help = "\
 Examples:
-  synod sweep                                   2,000 runs of the mix of all scenarios
-  synod sweep --bug accept-below-promise        plant a bug and watch it being caught
-  synod replay safety/stale-read --seed 7 -v    tell what happens in one run
-  synod hunt accept-below-promise               measure how soon a bug is found
+  synod sweep                                   run 2,000 seeds of the default scenario suite
+  synod sweep --bug accept-below-promise        inject a bug and see the checks catch it
+  synod replay safety/stale-read --seed 7 -v    print the event log of one run
+  synod new-harness my-engine                   start testing your own engine
 
-Exit status: 0 passed, 1 a property failed, 2 usage, 3 inconclusive, 4 nothing ran or vacuous, \
-5 nondeterminism, 70 the harness failed, 130 interrupted with results kept.")]
+Exit status:
+  0    passed
+  1    a property was violated
+  2    invalid usage or unreadable input
+  3    inconclusive: a budget ran out
+  4    vacuous: nothing ran, or a required fault or milestone never occurred
+  5    nondeterminism: the same seed gave different results
+  70   internal error, or output could not be written
+  130  interrupted; the results so far are kept")]
 pub struct Cli {
-    /// What every command takes.
+    /// The options that every subcommand accepts.
     #[command(flatten)]
     pub global: Global,
-    /// What to do.
+    /// The subcommand.
     #[command(subcommand)]
     pub command: Command,
 }
 
-/// What to do.
+/// A subcommand with its arguments.
 #[derive(Subcommand, Debug)]
 pub enum Command {
-    /// Run many seeds and add up what they show
+    /// Run many seeds and summarise the results
     Sweep(sweep::SweepArgs),
-    /// Run one seed again, recording everything
+    /// Re-run one seed or reproducer and show what happened
     Replay(replay::ReplayArgs),
-    /// Make the smallest reproducer that still fails the same check
+    /// Reduce a failing run to a small reproducer that fails the same check
     Shrink(shrink::ShrinkArgs),
-    /// Say why a run fails: what it needs, when it became certain, and what led to it
+    /// Find the faults and events that cause a failure, and when it became inevitable
     Explain(explain::ExplainArgs),
-    /// Run one seed again, as text, lines of JSON, a page or a trace for Perfetto
+    /// Export the events of one run as text, JSON Lines, an HTML report or a Perfetto trace
     Trace(trace::TraceArgs),
-    /// Say whether a recorded history is linearizable
+    /// Check whether a recorded history is linearizable
     CheckHistory(check_history::CheckHistoryArgs),
-    /// Validate, scaffold, try, list and show scenarios
+    /// Create, validate, try out, list and show scenarios
     #[command(subcommand, after_help = scenario::EXAMPLES)]
     Scenario(scenario::ScenarioCommand),
-    /// The bugs that can be planted
+    /// List the bugs that can be injected into an engine to test the checks
     Bugs(bugs::BugsArgs),
-    /// Measure how many seeds each planted bug takes to be found
+    /// Measure how many seeds it takes to detect each injected bug
     Hunt(hunt::HuntArgs),
-    /// Strike a short run at every boundary of what its replicas ask for
+    /// Inject a crash at every send and disk operation of a short run
     CrashPoints(crash_points::CrashPointsArgs),
-    /// Join the results of shards into those of the whole sweep
+    /// Merge the results of a sweep's shards
     Merge(merge::MergeArgs),
-    /// Compare the same runs over two subjects or two builds, as clients see them
+    /// Compare what clients observe in the same runs of two engines or two builds
     Diff(diff::DiffArgs),
-    /// Make an issue's text of each distinct failure of a sweep
+    /// Write a bug report for each distinct failure of a sweep
     Triage(triage::TriageArgs),
-    /// Make a package that puts an engine of your own under test
+    /// Generate a Cargo package for testing your own engine
     NewHarness(new_harness::NewHarnessArgs),
-    /// Print the JSON Schema of what is written, or read
+    /// Print the JSON Schema of a result file or of scenario files
     Schema(schema::SchemaArgs),
-    /// Measure how fast runs are
+    /// Measure the simulator's speed
     Bench(bench::BenchArgs),
-    /// Print a shell's completions
+    /// Print a shell completion script
     #[command(after_help = "Example:\n  synod completions bash > \
                             ~/.local/share/bash-completion/completions/synod")]
     Completions {
-        /// The shell
+        /// The shell to generate the script for
         shell: clap_complete::Shell,
     },
     /// Print the manual page
     #[command(after_help = "Example:\n  synod man | man -l -")]
     Man,
-    /// Do jobs for a sweep (internal)
+    /// Run the jobs of a parent process (internal)
     #[command(hide = true)]
     Worker,
 }
 
-/// The whole command, for these engines beside those that are built in, as [`main!`](synod_sim::main) has it.
-/// Workers of a sweep are processes of the same program.
+/// Runs the `synod` command with the process's arguments, and with `engines` in addition to the
+/// built-in engines.
+///
+/// A sweep starts its workers by executing the current program again, so call this from `main`.
 #[must_use]
-pub fn main_with(guests: &[&'static dyn Subject]) -> ExitCode {
-    if let Err(message) = catalog::register(guests) {
+pub fn main_with(engines: &[&'static dyn Subject]) -> ExitCode {
+    if let Err(message) = catalog::register(engines) {
         return ExitCode::from(terminal::fail(exit::USAGE, &message));
     }
-    // Before the program's file can be replaced by a newer one.
+    // Compute the build's identity now, before a rebuild can replace the executable.
     let _ = build::identity();
     ExitCode::from(main(std::env::args_os()))
 }
 
-/// `-vv` shows everything.
-const DEEPEST: u8 = 2;
+/// The highest verbosity, `-vv`.
+const VERBOSITY_MAX: u8 = 2;
 
-/// Runs the command with these arguments, the program's name first, and returns the exit status.
+/// Runs a command line and returns its exit status. The first argument is the program's name.
 #[must_use]
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> u8 {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let (cli, matches) = match parse(&arguments) {
         Ok(parsed) => parsed,
         Err(error) => {
-            // Help and versions are asked for; all else is a wrong use.
+            // `clap` also returns `--help` and `--version` as errors. Those go to standard output.
             if error.use_stderr() {
                 let _ = error.print();
-                environment::explain(&error, Cli::command(), &arguments);
+                environment::report_invalid_variables(&error, Cli::command(), &arguments);
                 return exit::USAGE;
             }
             terminal::print(&error.render().ansi().to_string());
             return terminal::settled(exit::PASSED);
         }
     };
-    if cli.global.verbose > DEEPEST {
-        let message = "-vv, or SYNOD_VERBOSE=2, shows all that there is: ask for no more";
+    if cli.global.verbose > VERBOSITY_MAX {
+        let message = "the highest verbosity is -vv, or SYNOD_VERBOSE=2";
         return terminal::fail(exit::USAGE, message);
     }
     terminal::set_up(&cli.global);
@@ -211,7 +258,7 @@ fn parse(arguments: &[OsString]) -> Result<(Cli, clap::ArgMatches), clap::Error>
     Ok((cli, matches))
 }
 
-/// One page for the command and all its subcommands.
+/// Returns the text of `--version`.
 fn version() -> &'static str {
     static TEXT: LazyLock<String> = LazyLock::new(|| {
         let BuildInfo {
@@ -227,6 +274,7 @@ fn version() -> &'static str {
     &TEXT
 }
 
+/// Prints one manual page that covers the command and all its subcommands.
 fn man() -> u8 {
     let mut page = Vec::new();
     let mut command = Cli::command();
@@ -257,7 +305,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_command_line_is_well_formed() {
+    fn argument_definitions_are_consistent() {
         Cli::command().debug_assert();
     }
 
@@ -268,26 +316,30 @@ mod tests {
             .filter(|command| !command.is_hide_set())
         {
             let help = command.clone().render_help().to_string();
-            assert!(help.contains("Example"), "{} has none", command.get_name());
+            assert!(
+                help.contains("Example"),
+                "{} has no example",
+                command.get_name()
+            );
         }
     }
 
-    /// A command and all that are under it.
-    fn with_all_below(command: &clap::Command) -> Vec<clap::Command> {
-        let below = command.get_subcommands().flat_map(with_all_below);
+    /// Returns `command` and all its nested subcommands.
+    fn with_subcommands(command: &clap::Command) -> Vec<clap::Command> {
+        let below = command.get_subcommands().flat_map(with_subcommands);
         std::iter::once(command.clone()).chain(below).collect()
     }
 
-    /// A line that was broken by hand is broken again where the terminal is narrower.
+    /// `clap` wraps help to the terminal's width, so a manual line break would leave ragged lines.
     #[test]
-    fn a_paragraph_of_help_is_one_line() {
-        for command in with_all_below(&Cli::command()) {
+    fn help_paragraphs_have_no_manual_line_breaks() {
+        for command in with_subcommands(&Cli::command()) {
             let help = command.get_after_help().map(ToString::to_string);
             let help = help.unwrap_or_default();
             let lines: Vec<&str> = help.lines().collect();
             for pair in lines.windows(2) {
-                let goes_on = |line: &str| !line.is_empty() && !line.starts_with(' ');
-                let broken = goes_on(pair[0]) && goes_on(pair[1]);
+                let is_prose = |line: &str| !line.is_empty() && !line.starts_with(' ');
+                let broken = is_prose(pair[0]) && is_prose(pair[1]);
                 assert!(!broken, "{}: {pair:?}", command.get_name());
             }
             for example in lines.iter().filter(|line| line.starts_with(' ')) {
@@ -298,20 +350,22 @@ mod tests {
     }
 
     #[test]
-    fn every_flag_of_a_sweep_has_an_environment_twin() {
+    fn every_sweep_flag_has_an_environment_variable() {
         let command = Cli::command();
-        let sweep = command.find_subcommand("sweep").expect("it is there");
+        let sweep = command
+            .find_subcommand("sweep")
+            .expect("`sweep` is a subcommand");
         for argument in sweep
             .get_arguments()
             .filter(|argument| argument.get_long().is_some_and(|long| long != "help"))
         {
-            let twin = argument
+            let variable = argument
                 .get_env()
                 .map(|name| name.to_string_lossy().into_owned())
                 .unwrap_or_default();
             assert!(
-                twin.starts_with("SYNOD_"),
-                "--{} has {twin:?}",
+                variable.starts_with("SYNOD_"),
+                "--{} has {variable:?}",
                 argument.get_long().unwrap_or_default()
             );
         }

@@ -1,4 +1,4 @@
-//! `synod merge`: the folders of shards become the folder of the whole sweep.
+//! `synod merge`: combines the result folders of shards into the result of the whole sweep.
 
 use std::path::PathBuf;
 
@@ -21,24 +21,24 @@ Example:
   synod sweep --shard 1/2 --out one; synod sweep --shard 2/2 --out two
   synod merge one two -o both
 
-The result is byte for byte that of the unsharded sweep, times and memory aside.
+The result is byte-identical to that of the unsharded sweep, except for times and memory use.
 
-A path that is no readable result folder, such as lost+found, is skipped with a warning. If a shard is \
-missing, the others are still merged and the result is marked as interrupted: the exit status is 1 if \
-they hold a failure, and otherwise 2.")]
+A path that is not a readable result folder, such as lost+found, is skipped with a warning. If a \
+shard is missing, the others are still merged and the result is marked as interrupted. The exit \
+status is then 1 if they contain a failure, and otherwise 2.")]
 pub struct MergeArgs {
-    /// The folders of all shards of one sweep
+    /// The result folders of all shards of one sweep
     #[arg(required = true, value_name = "DIR")]
     shards: Vec<PathBuf>,
-    /// The folder to write
+    /// The folder for the merged results
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR", required = true)]
     out: PathBuf,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
 }
 
-/// Runs the command.
+/// Runs `synod merge` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &MergeArgs, global: &Global) -> u8 {
     let shards = match ShardSet::read(&arguments.shards) {

@@ -1,4 +1,4 @@
-//! `synod new-harness`: a package outside of this one that puts an engine of one's own under test.
+//! `synod new-harness`: generates a Cargo package for testing a user's own engine.
 
 use std::fs;
 use std::path::{Component, Path, PathBuf};
@@ -15,24 +15,25 @@ use crate::terminal::{fail, print, quoted, say};
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
-  synod new-harness my-engine                         makes ./my-engine
+  synod new-harness my-engine                         create ./my-engine
   synod new-harness my-engine -o ../tests/simulated
 
-It compiles, runs, passes, and finds the bug that is planted in it. Then src/engine.rs gets your \
-engine in place of the one that is there.")]
+The package contains a small working engine with one injectable bug, two scenarios and tests. \
+Replace the engine in src/engine.rs with your own.")]
 pub struct NewHarnessArgs {
-    /// Its name, a letter and then a to z, 0 to 9 and -: of the package, and of the engine on the command line
+    /// The name of the package and of the engine: lowercase letters, digits and hyphens, starting
+    /// with a letter
     name: String,
-    /// The folder to make; it must not be there [default: ./NAME]
+    /// The folder to create, which must not exist [default: ./NAME]
     #[arg(short, long, value_name = "DIR")]
     output: Option<PathBuf>,
-    /// Depend on this checkout of Synod, or its package synod-sim [default: the git revision, version or
-    /// checkout that this program was built from]
+    /// Depend on this checkout of Synod, or its package synod-sim [default: the git revision,
+    /// version or checkout that this program was built from]
     #[arg(long, env = "SYNOD_SOURCES", value_name = "DIR")]
     sources: Option<PathBuf>,
 }
 
-/// Names that cargo keeps for itself, and those of packages that a harness depends on.
+/// Names that Cargo reserves, and the names of Synod's own packages.
 const RESERVED: [&str; 17] = [
     "build",
     "deps",
@@ -53,7 +54,8 @@ const RESERVED: [&str; 17] = [
     "synod-sweep",
 ];
 
-/// The files, and what they hold.
+/// The path and template of each generated file. `NAME` stands for the package's name, and `SYNOD`
+/// for its dependency on `synod-sim`.
 const FILES: [(&str, &str); 8] = [
     ("Cargo.toml", include_str!("../template/manifest.toml")),
     ("README.md", include_str!("../template/guide.md")),
@@ -71,10 +73,10 @@ const FILES: [(&str, &str); 8] = [
     ),
 ];
 
-/// Runs the command.
+/// Runs `synod new-harness` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &NewHarnessArgs) -> u8 {
-    match make(arguments) {
+    match generate(arguments) {
         Err(message) => fail(exit::USAGE, &message),
         Ok((folder, dependency)) => {
             if matches!(dependency, Dependency::Path(_)) {
@@ -138,7 +140,7 @@ impl Dependency {
         Ok(Self::Path(relative(&resolve(folder), &resolve(&package))))
     }
 
-    /// The value of `synod-sim` in `Cargo.toml`.
+    /// Returns the value of `synod-sim` in `Cargo.toml`.
     fn to_toml(&self) -> String {
         let string = |text: &str| toml::Value::from(text).to_string();
         match self {
@@ -169,7 +171,8 @@ fn portability_hint() -> [String; 2] {
     ]
 }
 
-/// The path from the folder `from` to `to`, both resolved. Across Windows drives it is `to`.
+/// Returns the path from the folder `from` to `to`, which must both be resolved. Across Windows
+/// drives it returns `to`.
 fn relative(from: &Path, to: &Path) -> PathBuf {
     let pairs = from.components().zip(to.components());
     let shared = pairs.take_while(|(one, other)| one == other).count();
@@ -180,23 +183,23 @@ fn relative(from: &Path, to: &Path) -> PathBuf {
     up.chain(to.components().skip(shared)).collect()
 }
 
-fn make(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String> {
+fn generate(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String> {
     let name = &*arguments.name;
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     if !name.starts_with(|first: char| first.is_ascii_lowercase()) || !name.bytes().all(is_plain) {
         return Err(format!(
-            "a package cannot be called `{name}`: a name is of a to z, 0 to 9 and -, such as \
-             my-engine, and begins with a letter"
+            "`{name}` is not a valid package name: use lowercase letters, digits and hyphens, and \
+             start with a letter, as in my-engine"
         ));
     }
     if RESERVED.contains(&name) {
         return Err(format!(
-            "cargo does not build a package that is called `{name}`: take another name"
+            "the name `{name}` is reserved by Cargo or Synod: choose another name"
         ));
     }
     if catalog::find(name).is_some() {
         return Err(format!(
-            "there is an engine called `{name}` already: take another name"
+            "an engine named `{name}` already exists: choose another name"
         ));
     }
     let folder = arguments
@@ -205,7 +208,7 @@ fn make(arguments: &NewHarnessArgs) -> Result<(PathBuf, Dependency), String> {
         .unwrap_or_else(|| PathBuf::from(name));
     if folder.exists() {
         return Err(format!(
-            "{} is there already: name another folder with -o",
+            "{} already exists: choose another folder with -o",
             folder.display()
         ));
     }
@@ -241,55 +244,55 @@ mod tests {
     }
 
     #[test]
-    fn a_package_with_scenarios_that_are_right_and_an_adapter_of_less_than_150_lines() {
-        let place = tempfile::tempdir().expect("a folder");
-        let folder = place.path().join("made");
-        let made = make(&arguments("mine", folder.clone()));
-        assert_eq!(made.expect("it is made").0, folder);
+    fn package_has_valid_scenarios_and_an_adapter_under_150_lines() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
+        let folder = temp.path().join("made");
+        let made = generate(&arguments("mine", folder.clone()));
+        assert_eq!(made.expect("the package is generated").0, folder);
         for file in ["power-loss", "lossy-clients"] {
             let path = folder.join(format!("scenarios/{file}.toml"));
             let scenario = load_file(&path, &[], &names());
             assert!(scenario.is_ok(), "{scenario:?}");
         }
-        let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("it is there");
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).expect("the file exists");
         assert!(manifest.contains("name = \"mine\"") && manifest.contains("# Note: "));
-        let manifest: toml::Table = manifest.parse().expect("it is TOML");
+        let manifest: toml::Table = manifest.parse().expect("the manifest is valid TOML");
         let path = Path::new(
             manifest["dependencies"]["synod-sim"]["path"]
                 .as_str()
-                .expect("a path"),
+                .expect("the path is a string"),
         );
         assert!(
             path.is_relative() && folder.join(path).join("build.rs").is_file(),
             "{path:?}"
         );
-        let engine = fs::read_to_string(folder.join("src/engine.rs")).expect("it is there");
+        let engine = fs::read_to_string(folder.join("src/engine.rs")).expect("the file exists");
         let is_code = |line: &&str| !line.trim().is_empty() && !line.trim().starts_with("//");
         let lines = engine.lines().filter(is_code).count();
         assert!(lines < 150, "{lines}");
-        let again = make(&arguments("mine", folder)).expect_err("it is there");
-        assert!(again.ends_with("name another folder with -o"), "{again}");
+        let again = generate(&arguments("mine", folder)).expect_err("the folder exists");
+        assert!(again.ends_with("choose another folder with -o"), "{again}");
     }
 
     #[test]
-    fn names_that_are_none_and_sources_that_are_not_there() {
+    fn invalid_names_and_missing_sources_are_rejected() {
         for name in ["", "My", "a b", "../x", "9x", "synod", "deps"] {
-            let place = tempfile::tempdir().expect("a folder");
-            let refused = make(&arguments(name, place.path().join("made")));
+            let temp = tempfile::tempdir().expect("a temporary folder can be created");
+            let refused = generate(&arguments(name, temp.path().join("made")));
             assert!(
-                refused.is_err() && !place.path().join("made").exists(),
+                refused.is_err() && !temp.path().join("made").exists(),
                 "{name}"
             );
         }
-        let lost = NewHarnessArgs {
+        let missing = NewHarnessArgs {
             sources: Some(PathBuf::from("/nowhere")),
             ..arguments("mine", PathBuf::from("made"))
         };
-        assert!(make(&lost).is_err_and(|error| error.contains("--sources")));
+        assert!(generate(&missing).is_err_and(|error| error.contains("--sources")));
     }
 
     #[test]
-    fn the_dependency_follows_the_installation() {
+    fn dependency_matches_how_synod_was_installed() {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let chosen = |sources, built_from| {
             Dependency::choose(sources, built_from, &root.join("a/b")).map(|it| it.to_toml())
@@ -301,7 +304,7 @@ mod tests {
         );
         assert!(chosen(None, "git").is_err_and(|error| error.contains("--sources")));
         for toml in [chosen(None, "checkout"), chosen(Some(&root), "package")] {
-            let toml = toml.expect("it is a checkout");
+            let toml = toml.expect("the checkout is found");
             assert!(toml.starts_with("{ path = \"../../sim\" }\n# "), "{toml}");
         }
     }

@@ -15,10 +15,10 @@ use synod_sweep::source::Source;
 
 use crate::units;
 
-/// What every command takes.
+/// The options that every subcommand accepts.
 #[derive(Args, Clone, Debug, Default)]
 pub struct Global {
-    /// Say only what matters
+    /// Print only results and errors
     #[arg(
         short,
         long,
@@ -26,20 +26,20 @@ pub struct Global {
         env = "SYNOD_QUIET",
         value_parser = FalseyValueParser::new(),
         conflicts_with = "verbose",
-        help_heading = "Everywhere",
+        help_heading = "Global options",
     )]
     pub quiet: bool,
-    /// Say more; with `replay`, tell the story
+    /// Print more detail (-vv for the most); `replay` prints the event log
     #[arg(
         short,
         long,
         global = true,
         action = clap::ArgAction::Count,
         env = "SYNOD_VERBOSE",
-        help_heading = "Everywhere",
+        help_heading = "Global options",
     )]
     pub verbose: u8,
-    /// Colours; NO_COLOR and CLICOLOR are honoured
+    /// When to use colour; NO_COLOR and CLICOLOR are honoured
     #[arg(
         long,
         global = true,
@@ -47,75 +47,71 @@ pub struct Global {
         default_value_t,
         env = "SYNOD_COLOR",
         value_name = "WHEN",
-        help_heading = "Everywhere"
+        help_heading = "Global options"
     )]
     pub color: Color,
-    /// No progress bar
+    /// Hide the progress bar
     #[arg(
         long,
         global = true,
         env = "SYNOD_NO_PROGRESS",
         value_parser = FalseyValueParser::new(),
-        help_heading = "Everywhere",
+        help_heading = "Global options",
     )]
     pub no_progress: bool,
 }
 
-/// When to use colours.
+/// When to use colour.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Color {
-    /// On a terminal.
+    /// Only on a terminal
     #[default]
     Auto,
-    /// Also elsewhere.
+    /// Even if the output is redirected
     Always,
-    /// Nowhere.
+    /// Plain text only
     Never,
 }
 
-/// The form of what goes to standard output.
+/// The format of standard output.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Format {
-    /// For people.
+    /// Human-readable text
     #[default]
     Human,
-    /// One JSON document.
+    /// One JSON document
     Json,
-    /// A line of JSON a run, or a bug that is hunted.
+    /// JSON Lines: one object per run, bug or other item
     Jsonl,
 }
 
-/// The JSON of this, as one document or on one line.
+/// Serialises `value` as JSON with a final newline: on one line for [`Format::Jsonl`], and indented
+/// otherwise.
 #[must_use]
-pub fn document(of: &impl Serialize, format: Format) -> String {
+pub fn document(value: &impl Serialize, format: Format) -> String {
     let text = match format {
-        Format::Jsonl => serde_json::to_string(of),
-        Format::Human | Format::Json => serde_json::to_string_pretty(of),
+        Format::Jsonl => serde_json::to_string(value),
+        Format::Human | Format::Json => serde_json::to_string_pretty(value),
     };
-    text.expect("plain data") + "\n"
+    text.expect("output types serialise to JSON") + "\n"
 }
 
-/// The effective scenario beyond its file.
+/// Options that change a run: its engine, injected bug, checks and scenario overrides.
 #[derive(Args, Clone, Debug, Default)]
 pub struct RunOptions {
-    /// The engine under test
-    #[arg(long, env = "SYNOD_SUBJECT", value_name = "NAME")]
+    /// The engine to test
+    #[arg(long, env = "SYNOD_SUBJECT", value_name = "ENGINE")]
     pub subject: Option<String>,
-    /// Plant a bug (see `synod bugs list`)
+    /// Inject a bug into the engine (see `synod bugs list`)
     #[arg(long, env = "SYNOD_BUG", value_name = "NAME")]
     pub bug: Option<String>,
-    /// Who judges: all, or only what a client can see [default: the reproducer's, or all]
-    #[arg(long, env = "SYNOD_CHECKS", value_enum, value_name = "JUDGES")]
+    /// Run all checks, or only the black-box ones [default: as in the reproducer, or all]
+    #[arg(long, env = "SYNOD_CHECKS", value_enum, value_name = "SCOPE")]
     pub checks: Option<Judges>,
-    /// Only this check judges, or these; contracts are off unless `contract` is one of them
-    #[arg(
-        long,
-        env = "SYNOD_ONLY",
-        value_name = "CHECKER",
-        value_delimiter = ','
-    )]
+    /// Run only these checks (comma-separated); the engine's assertions are the check `contract`
+    #[arg(long, env = "SYNOD_ONLY", value_name = "CHECK", value_delimiter = ',')]
     pub only: Vec<String>,
-    /// Override a value of the scenario, like network.loss=5%
+    /// Override a scenario key, such as network.loss=5% (repeatable)
     #[arg(
         long,
         env = "SYNOD_SET",
@@ -124,16 +120,21 @@ pub struct RunOptions {
         value_parser = assignment,
     )]
     pub set: Vec<String>,
-    /// Let links, disks and clocks do what the subject relies on them not to do
-    #[arg(long, env = "SYNOD_BEYOND_CONTRACT", value_parser = FalseyValueParser::new())]
+    /// Also inject link, disk and clock faults that the engine's declared fault model excludes
+    #[arg(
+        long,
+        visible_alias = "beyond-fault-model",
+        env = "SYNOD_BEYOND_CONTRACT",
+        value_parser = FalseyValueParser::new(),
+    )]
     pub beyond_contract: bool,
-    /// How choices are made [default: as the scenario says, or at random]
+    /// How a run makes its random decisions [default: as in the scenario, or random]
     #[arg(long, env = "SYNOD_STRATEGY", value_enum, value_name = "NAME")]
     pub strategy: Option<Strategy>,
 }
 
 impl RunOptions {
-    /// Settings with these options.
+    /// Returns the settings for running `scenarios` with these options.
     #[must_use]
     pub fn settings(&self, scenarios: Vec<String>) -> Settings {
         Settings {
@@ -155,8 +156,8 @@ impl RunOptions {
     }
 }
 
-/// How many times as long as usual these overrides make a run. What is wrong with them is said where
-/// scenarios are read.
+/// Returns the run length multiplier from the last `longer=N` in the `--set` values, or 0 if there
+/// is none. An invalid value also gives 0; the scenario loader reports it.
 pub fn length(set: &[String]) -> u32 {
     let given = set.iter().rev().filter_map(|set| set.split_once('='));
     let mut given = given.filter(|(key, _)| key.trim() == "longer");
@@ -166,14 +167,15 @@ pub fn length(set: &[String]) -> u32 {
     length.unwrap_or_default()
 }
 
-/// How runs are made.
+/// Options for the processes that execute runs.
 #[derive(Args, Clone, Debug)]
 pub struct WorkOptions {
-    /// Worker processes, each limited to 2 GiB of address space except on macOS [default: one for each core]
+    /// Number of worker processes, each limited to 2 GiB of address space except on macOS [default:
+    /// one per core]
     #[arg(long, short, env = "SYNOD_JOBS", value_name = "N", value_parser = units::workers)]
     pub jobs: Option<NonZero<usize>>,
-    /// A run that takes more CPU time than this counts as a hang, and so does one that waits for ten
-    /// times as long; one that is N times as long by --set longer=N has N times the time
+    /// Report a hang if a run uses this much CPU time, or is blocked for ten times as long. `--set
+    /// longer=N` multiplies the limit by N
     #[arg(
         long,
         env = "SYNOD_HANG_AFTER",
@@ -182,39 +184,38 @@ pub struct WorkOptions {
         default_value = "2m",
     )]
     pub hang_after: Duration,
-    /// Run in this process, for a debugger: a crash then ends everything
+    /// Run without worker processes, for use in a debugger; a crash then ends the whole command
     #[arg(long, env = "SYNOD_IN_PROCESS", value_parser = FalseyValueParser::new())]
     pub in_process: bool,
 }
 
 impl WorkOptions {
-    /// The number of workers.
+    /// Returns the number of workers.
     #[must_use]
     pub fn jobs(&self) -> usize {
         jobs(self.jobs)
     }
 
-    /// Where runs are made.
+    /// Returns where to execute runs: in worker processes, or with `--in-process` here, from
+    /// `source`.
     ///
     /// # Errors
-    /// When this program cannot find itself to start workers.
+    /// Fails if the path of the current executable is unknown.
     pub fn place<'a>(&self, source: &'a mut dyn Source) -> Result<Place<'a>, String> {
         if self.in_process {
             return Ok(Place::Here(source));
         }
         let program: PathBuf = std::env::current_exe().map_err(|error| {
-            format!(
-                "this program does not find itself to start workers ({error}); use --in-process"
-            )
+            format!("cannot find this executable to start workers ({error}); use --in-process")
         })?;
         Ok(Place::Children(program, vec!["worker".to_owned()]))
     }
 }
 
-/// So many workers, or one for each core.
+/// Returns the `requested` number of workers, or else the number of cores.
 #[must_use]
-pub fn jobs(asked: Option<NonZero<usize>>) -> usize {
-    asked
+pub fn jobs(requested: Option<NonZero<usize>>) -> usize {
+    requested
         .or_else(|| std::thread::available_parallelism().ok())
         .map_or(1, NonZero::get)
 }
@@ -222,8 +223,6 @@ pub fn jobs(asked: Option<NonZero<usize>>) -> usize {
 fn assignment(text: &str) -> Result<String, String> {
     match text.split_once('=') {
         Some((key, _)) if !key.trim().is_empty() => Ok(text.to_owned()),
-        _ => Err(
-            "say KEY=VALUE, with the key's place in the scenario: --set network.loss=5%".to_owned(),
-        ),
+        _ => Err("expected KEY=VALUE with a scenario key, such as network.loss=5%".to_owned()),
     }
 }

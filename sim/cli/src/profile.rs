@@ -1,30 +1,30 @@
-//! Sets of defaults for a sweep's options: for the desk, a pull request and the night.
+//! Presets for the options of a sweep: for local use, pull requests and nightly jobs.
 
 use std::time::Duration;
 
 use clap::ValueEnum;
 use synod_sweep::seeds::Seeds;
 
-/// So many seeds belong to each night, whether or not there is time for all of them. No two nights
-/// share one, and none shares one with what is swept from 0 on.
-const NIGHT: u64 = 100_000_000;
+/// The size of each day's seed range. The ranges overlap neither each other nor the seeds of the
+/// other profiles. A nightly sweep usually runs out of time before it runs out of seeds.
+const SEEDS_PER_NIGHT: u64 = 100_000_000;
 
-/// Defaults for several uses.
+/// A preset for the options of a sweep.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Profile {
-    /// 2,000 seeds from 0 on; 1% twice
+    /// Seeds 0..2000; verifies determinism on 1% of runs
     #[default]
     Default,
-    /// A pull request: for 3.5 seconds seeds from 0 on, up to 10,000 and up to 10 failing runs,
-    /// which are not made smaller; 2% twice
+    /// For pull requests: seeds 0..10000 for at most 3.5 seconds; stops at 10 failing runs; no
+    /// shrinking; verifies 2% of runs
     Pr,
-    /// A night: an hour of seeds from 100,000,000 times the days since 1970 in UTC on, so that no
-    /// two nights share one; 5% twice
+    /// For nightly jobs: one hour of new seeds each day, starting at 100,000,000 times the days
+    /// since 1970 (UTC); verifies 5% of runs
     Nightly,
 }
 
 impl Profile {
-    /// The seeds, when so many days have passed since 1970.
+    /// Returns the seed range. `days` is the number of days since 1970-01-01.
     #[must_use]
     pub const fn seeds(self, days: u64) -> Seeds {
         match self {
@@ -37,13 +37,13 @@ impl Profile {
                 end: 10_000,
             },
             Self::Nightly => Seeds {
-                start: days * NIGHT,
-                end: (days + 1) * NIGHT,
+                start: days * SEEDS_PER_NIGHT,
+                end: (days + 1) * SEEDS_PER_NIGHT,
             },
         }
     }
 
-    /// No new runs are handed out after this.
+    /// Returns the time after which no new runs start.
     #[must_use]
     pub const fn time(self) -> Option<Duration> {
         match self {
@@ -53,7 +53,7 @@ impl Profile {
         }
     }
 
-    /// It ends after so many failing runs.
+    /// Returns the number of failing runs that stops the sweep.
     #[must_use]
     pub const fn max_fail(self) -> Option<u64> {
         match self {
@@ -62,7 +62,7 @@ impl Profile {
         }
     }
 
-    /// The share of runs that is made twice, in parts per million.
+    /// Returns the share of runs that are repeated to check determinism, in parts per million.
     #[must_use]
     pub const fn verify_ppm(self) -> u32 {
         match self {
@@ -72,7 +72,7 @@ impl Profile {
         }
     }
 
-    /// Millions of events for making each of the first failures smaller.
+    /// Returns the budget for shrinking each failure, in millions of events.
     #[must_use]
     pub const fn shrink(self) -> u64 {
         match self {

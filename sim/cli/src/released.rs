@@ -1,6 +1,7 @@
 //! This crate's items under the paths that they had in `synod_sim` 0.1.0.
 //!
-//! Released programs use these paths, so an entry is never removed. A renamed item is listed with `as`.
+//! Released programs use these paths, so an entry is never removed. A renamed item is listed with
+//! `as`.
 
 pub mod cli {
     pub use crate::{Cli, Command, main, main_with};

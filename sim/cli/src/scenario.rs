@@ -1,5 +1,5 @@
-//! `synod scenario`: validate, scaffold, list, show and describe scenarios. Data goes to standard
-//! output, problems to standard error; 0 is good, 2 is wrong.
+//! `synod scenario`: creates, validates, lists and shows scenarios. `scenario try` is in
+//! [`try_scenario`].
 
 use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
@@ -18,55 +18,57 @@ use synod_scenario::problem::LoadError;
 use synod_scenario::schema;
 use synod_sweep::job_log::inert;
 
+use crate::exit::{PASSED, USAGE};
 use crate::options::Global;
 use crate::terminal::{self, invocation, quoted, say};
 use crate::try_scenario::{self, TryArgs};
 use crate::units;
 use crate::which::several;
 
-/// What to do with scenarios.
+/// The subcommands of `synod scenario`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ScenarioCommand {
-    /// Validate scenarios: files, folders or names; the whole library without any
+    /// Validate scenarios without running them
     Check {
-        /// Files, folders, or names such as safety/weather-3
+        /// Scenario files, folders, or names such as safety/weather-3 [default: the whole library]
         #[arg(value_name = "SCENARIO|DIR")]
         paths: Vec<String>,
-        /// Override a value: cluster.replicas=5
+        /// Override a scenario key, such as cluster.replicas=5 (repeatable)
         #[arg(long = "set", value_name = "KEY=VALUE", env = "SYNOD_SET")]
         sets: Vec<String>,
     },
-    /// Write a commented scenario to start from, which passes, where it should lie
+    /// Create a commented scenario file to start from
     #[command(after_help = "\
 Examples:
-  synod scenario new safety/my-idea            scenarios/safety/my-idea.toml, or safety/my-idea.toml
+  synod scenario new safety/my-idea            create scenarios/safety/my-idea.toml
   synod scenario new my-idea -o /tmp/my-idea.toml
-  synod scenario new my-idea -o -              to standard output
+  synod scenario new my-idea -o -              print to standard output
 
-Outside of a folder with a schema, the schema is written beside it, for editors.")]
+The file refers to schema/scenario-v1.json, which gives editors completion and validation. If no \
+parent folder has that schema, it is created next to the file.")]
     New {
-        /// Its name, such as safety/my-idea
+        /// The scenario's name, such as safety/my-idea
         name: Option<String>,
-        /// The file to make; `-` for standard output [default: scenarios/NAME.toml where there is a
-        /// folder scenarios, and NAME.toml elsewhere]
+        /// The file to create, or `-` for standard output [default: scenarios/NAME.toml if the
+        /// folder scenarios exists, and otherwise NAME.toml]
         #[arg(short, long, value_name = "FILE")]
         output: Option<PathBuf>,
     },
-    /// Run a scenario, and say what its faults do and which planted bugs it catches
+    /// Run a scenario, and report which faults have an effect and which injected bugs it catches
     Try(Box<TryArgs>),
-    /// List the scenarios with their weight in the mix and their titles
+    /// List each scenario's name, kind, weight in the default suite and title
     List {
-        /// A folder of scenarios; ./scenarios or the built-in library without it
+        /// A folder of scenarios [default: ./scenarios, or else the built-in library]
         folder: Option<PathBuf>,
     },
-    /// Print the plan that a seed draws, as a scenario with everything pinned
+    /// Print the plan for one seed: the scenario with every range and choice resolved
     Show {
-        /// A file, or a name such as safety/weather-3
+        /// A scenario file, or a name such as safety/weather-3
         scenario: String,
-        /// The seed; a reproducer brings its own
+        /// The seed [default: the reproducer's seed, or 0]
         #[arg(long, env = "SYNOD_SEED", value_parser = units::count::<u64>(..))]
         seed: Option<u64>,
-        /// Override a value: cluster.replicas=5
+        /// Override a scenario key, such as cluster.replicas=5 (repeatable)
         #[arg(long = "set", value_name = "KEY=VALUE", env = "SYNOD_SET")]
         sets: Vec<String>,
     },
@@ -74,19 +76,16 @@ Outside of a folder with a schema, the schema is written beside it, for editors.
     Schema,
 }
 
-const GOOD: u8 = 0;
-const WRONG: u8 = 2;
-
-/// What the help of all of them shows.
+/// The examples in `synod scenario --help`.
 pub const EXAMPLES: &str = "\
 Examples:
-  synod scenario new safety/my-idea                   a file to start from
-  synod scenario check scenarios                      is each right?
-  synod scenario try safety/weather-3                 do its faults do anything, what does it catch?
-  synod scenario show safety/weather-3 --seed 7       the plan that a seed draws
+  synod scenario new safety/my-idea               create a file to start from
+  synod scenario check scenarios                  validate every file in a folder
+  synod scenario try safety/weather-3             measure its faults and the bugs it catches
+  synod scenario show safety/weather-3 --seed 7   print the plan for one seed
   synod scenario schema > scenario-v1.json";
 
-/// Does it, and says how it went: the exit status.
+/// Runs a subcommand of `synod scenario` and returns the exit status.
 #[must_use]
 pub fn run(command: ScenarioCommand, global: &Global) -> u8 {
     match command {
@@ -103,14 +102,16 @@ pub fn run(command: ScenarioCommand, global: &Global) -> u8 {
     }
 }
 
+/// Prints `text` to standard output and returns [`PASSED`].
 fn print(text: &str) -> u8 {
     terminal::print(text);
-    GOOD
+    PASSED
 }
 
-fn tell(text: &str) -> u8 {
+/// Prints `text` to standard error and returns [`USAGE`].
+fn print_error(text: &str) -> u8 {
     let _ = writeln!(std::io::stderr().lock(), "{}", inert(text));
-    WRONG
+    USAGE
 }
 
 fn has_colour() -> bool {
@@ -118,8 +119,8 @@ fn has_colour() -> bool {
         && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }
 
-fn complain(error: &LoadError) -> u8 {
-    tell(&error.render(has_colour()))
+fn print_load_error(error: &LoadError) -> u8 {
+    print_error(&error.render(has_colour()))
 }
 
 /// Prints each distinct warning with its source line, and returns how many there are.
@@ -129,7 +130,7 @@ fn print_warnings<'a>(found: impl IntoIterator<Item = &'a Loaded>) -> usize {
         let text = warning.render(has_colour());
         // The cells of a matrix repeat the warnings of their file.
         if !seen.contains(&text) {
-            tell(&format!("{text}\n"));
+            print_error(&format!("{text}\n"));
             seen.insert(text);
         }
     }
@@ -139,8 +140,8 @@ fn print_warnings<'a>(found: impl IntoIterator<Item = &'a Loaded>) -> usize {
 fn check(paths: &[String], sets: &[String]) -> u8 {
     let results: Vec<Result<Vec<Loaded>, LoadError>> = match paths {
         [] => match Library::standard(&names()) {
-            Ok(library) => each(&library, sets),
-            Err(error) => return complain(&error),
+            Ok(library) => load_all(&library, sets),
+            Err(error) => return print_load_error(&error),
         },
         _ => paths
             .iter()
@@ -150,11 +151,11 @@ fn check(paths: &[String], sets: &[String]) -> u8 {
     let warnings = print_warnings(results.iter().flatten().flatten());
     let mut wrong = 0;
     for error in results.iter().filter_map(|result| result.as_ref().err()) {
-        complain(error);
+        print_load_error(error);
         wrong += 1;
     }
     if wrong > 0 {
-        return tell(&format!("{wrong} of {} wrong", results.len()));
+        return print_error(&format!("{wrong} of {} wrong", results.len()));
     }
     let good: usize = results.iter().flatten().map(Vec::len).sum();
     match warnings as u64 {
@@ -163,7 +164,7 @@ fn check(paths: &[String], sets: &[String]) -> u8 {
     }
 }
 
-fn each(library: &Library, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>> {
+fn load_all(library: &Library, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>> {
     library
         .names()
         .into_iter()
@@ -171,12 +172,12 @@ fn each(library: &Library, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError
         .collect()
 }
 
-/// A folder is checked file by file, so that one wrong file does not hide the others.
+/// Loads a scenario, or each file of a folder separately, so that one error does not hide others.
 fn check_one(path: &str, sets: &[String]) -> Vec<Result<Vec<Loaded>, LoadError>> {
     let folder = Path::new(path);
     if folder.is_dir() {
         return match Library::open(Some(folder), &names()) {
-            Ok(library) => each(&library, sets),
+            Ok(library) => load_all(&library, sets),
             Err(error) => vec![Err(error)],
         };
     }
@@ -189,9 +190,10 @@ fn list(folder: Option<&Path>) -> u8 {
         |folder| Library::open(Some(folder), &names()),
     ) {
         Ok(library) => library,
-        Err(error) => return complain(&error),
+        Err(error) => return print_load_error(&error),
     };
-    let (good, wrong): (Vec<_>, Vec<_>) = each(&library, &[]).into_iter().partition(Result::is_ok);
+    let (good, wrong): (Vec<_>, Vec<_>) =
+        load_all(&library, &[]).into_iter().partition(Result::is_ok);
     let good = good.into_iter().flatten().flatten();
     let good: Vec<Scenario> = good.map(|loaded| loaded.scenario).collect();
     let width = good.iter().map(|scenario| scenario.name.len()).max();
@@ -201,15 +203,21 @@ fn list(folder: Option<&Path>) -> u8 {
         let (weight, title) = (scenario.weight, &scenario.title);
         format!("{name:width$}  {kind:8}  {weight:3}  {title}\n")
     };
-    let text: String = good.iter().map(line).collect();
-    let complaints = wrong.iter().filter_map(|wrong| wrong.as_ref().err());
-    let status = complaints.map(complain).max().unwrap_or(GOOD);
+    // Scripts get one line per scenario and nothing else.
+    let mut text = if std::io::stdout().is_terminal() {
+        format!("{:width$}  kind   weight  title\n", "name")
+    } else {
+        String::new()
+    };
+    text.extend(good.iter().map(line));
+    let errors = wrong.iter().filter_map(|wrong| wrong.as_ref().err());
+    let status = errors.map(print_load_error).max().unwrap_or(PASSED);
     print(&text).max(status)
 }
 
 fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
     match resolve_with_warnings(scenario, sets, &names()).as_deref() {
-        Err(error) => complain(error),
+        Err(error) => print_load_error(error),
         Ok([loaded]) => {
             print_warnings([loaded]);
             let scenario = &loaded.scenario;
@@ -221,15 +229,18 @@ fn show(scenario: &str, seed: Option<u64>, sets: &[String]) -> u8 {
             print(&to_toml(&plan, &repro))
         }
         Ok(found) => {
-            let names: Vec<&str> = found.iter().map(|one| one.scenario.name.as_str()).collect();
-            tell(&format!("error: {}", several(scenario, &names)))
+            let names: Vec<&str> = found
+                .iter()
+                .map(|loaded| loaded.scenario.name.as_str())
+                .collect();
+            print_error(&format!("error: {}", several(scenario, &names)))
         }
     }
 }
 
 const SCAFFOLD: &str = include_str!("scaffold.toml");
 
-/// The schema's place in a folder of scenarios, and how the scaffold names it.
+/// The path of the JSON Schema within a folder of scenarios. The scaffold refers to it.
 const SCHEMA: &str = "schema/scenario-v1.json";
 
 fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
@@ -240,15 +251,14 @@ fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
         .unwrap_or_default();
     let title = title.replace('-', " ");
     let Some(name) = name.filter(|_| !title.trim().is_empty()) else {
-        return tell(
-            "error: a scenario needs a NAME: write `synod scenario new safety/my-idea`, with the \
-             folder that it belongs into",
+        return print_error(
+            "error: a scenario needs a NAME, as in `synod scenario new safety/my-idea`",
         );
     };
     if !name.split('/').all(is_plain) {
-        return tell(&format!(
-            "error: {name:?} is no name of a scenario: write letters, digits and hyphens, with the \
-             folder before a slash, like safety/my-idea; -o FILE says where it goes"
+        return print_error(&format!(
+            "error: {name:?} is not a valid scenario name: use letters, digits and hyphens, with \
+             an optional folder, such as safety/my-idea; use -o FILE to choose the path"
         ));
     }
     let text = SCAFFOLD.replace("\"TITLE\"", &toml::Value::String(title).to_string());
@@ -265,7 +275,7 @@ fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
             folder.join(format!("{name}.toml"))
         }
     };
-    match make(&path, &text) {
+    match create(&path, &text) {
         Ok(made) => {
             let path = path.display().to_string();
             for line in made {
@@ -278,11 +288,12 @@ fn new(name: Option<&str>, output: Option<&Path>) -> u8 {
             ));
             print(&format!("{path}\n"))
         }
-        Err(message) => tell(&format!("error: {message}")),
+        Err(message) => print_error(&format!("error: {message}")),
     }
 }
 
-/// Whether this is a part of a name that needs no quotes anywhere and leads nowhere else.
+/// Returns whether `part` is a safe component of a name: it needs no shell quoting, and cannot
+/// leave the folder as `..` would.
 fn is_plain(part: &str) -> bool {
     part.starts_with(|first: char| first.is_ascii_alphanumeric())
         && part
@@ -290,10 +301,10 @@ fn is_plain(part: &str) -> bool {
             .all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte))
 }
 
-/// Makes the file, and the schema beside it where there is none. Says what else it made.
-fn make(path: &Path, text: &str) -> Result<Vec<String>, String> {
+/// Creates the scenario file, and a schema if it needs one. Returns a note for each extra file.
+fn create(path: &Path, text: &str) -> Result<Vec<String>, String> {
     let folder = path.parent().unwrap_or(Path::new(""));
-    let failed = |error: std::io::Error| format!("cannot make {}: {error}", path.display());
+    let failed = |error: std::io::Error| format!("cannot create {}: {error}", path.display());
     std::fs::create_dir_all(folder).map_err(failed)?;
     let mut file = std::fs::OpenOptions::new()
         .write(true)
@@ -309,12 +320,13 @@ fn make(path: &Path, text: &str) -> Result<Vec<String>, String> {
     }
 }
 
-/// How a scenario in this folder names its schema: one above, or one that is made beside.
+/// Finds the schema in `folder` or above, or else writes it to `folder`. Returns its path relative
+/// to `folder`, and a note if it was written.
 fn schema_for(folder: &Path) -> std::io::Result<(String, Vec<String>)> {
     let whole = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
     let above = whole
         .ancestors()
-        .take(DEEPEST)
+        .take(SCHEMA_SEARCH_DEPTH)
         .position(|above| above.join(SCHEMA).is_file());
     if let Some(above) = above {
         let up = if above == 0 {
@@ -328,14 +340,14 @@ fn schema_for(folder: &Path) -> std::io::Result<(String, Vec<String>)> {
     std::fs::create_dir_all(folder.join("schema"))?;
     std::fs::write(&path, schema::text(&names()))?;
     let made = format!(
-        "wrote {}, by which editors know what a scenario may say",
+        "wrote {}, the JSON Schema for completion and validation in editors",
         path.display()
     );
     Ok((format!("./{SCHEMA}"), vec![made]))
 }
 
-/// So many folders above a new file are looked into for a schema.
-const DEEPEST: usize = 4;
+/// The number of folders searched for a schema, starting with the new file's own.
+const SCHEMA_SEARCH_DEPTH: usize = 4;
 
 #[cfg(test)]
 mod tests {
@@ -343,7 +355,7 @@ mod tests {
     use synod_scenario::load::parse;
 
     #[test]
-    fn the_scaffold_is_a_scenario() {
+    fn scaffold_is_a_valid_scenario() {
         let text = SCAFFOLD.replace("\"TITLE\"", "\"x\"");
         assert!(
             parse("new", &text, &[], &names()).is_ok(),
@@ -353,44 +365,44 @@ mod tests {
     }
 
     #[test]
-    fn bad_input_is_exit_2() {
-        assert_eq!(check(&["/no/such/file.toml".into()], &[]), WRONG);
-        assert_eq!(show("no-such-scenario", Some(1), &[]), WRONG);
-        assert_eq!(list(Some(Path::new("/no/such/folder"))), WRONG);
-        assert_eq!(new(Some("/"), None), WRONG);
-        assert_eq!(new(None, None), WRONG);
+    fn invalid_input_is_a_usage_error() {
+        assert_eq!(check(&["/no/such/file.toml".into()], &[]), USAGE);
+        assert_eq!(show("no-such-scenario", Some(1), &[]), USAGE);
+        assert_eq!(list(Some(Path::new("/no/such/folder"))), USAGE);
+        assert_eq!(new(Some("/"), None), USAGE);
+        assert_eq!(new(None, None), USAGE);
         for name in [
             "../x", "a/../x", "/x", "a b", ".x", "a/", "a//b", "-x", "x.y",
         ] {
-            assert_eq!(new(Some(name), Some(Path::new("-"))), WRONG, "{name}");
+            assert_eq!(new(Some(name), Some(Path::new("-"))), USAGE, "{name}");
         }
         for name in ["x", "safety/my-idea", "a/b/c_2", "scenarios/x.toml"] {
-            assert_eq!(new(Some(name), Some(Path::new("-"))), GOOD, "{name}");
+            assert_eq!(new(Some(name), Some(Path::new("-"))), PASSED, "{name}");
         }
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("x.toml");
         std::fs::write(&file, [0xff, 0xfe]).unwrap();
-        assert_eq!(check(&[file.display().to_string()], &[]), WRONG);
-        assert_eq!(check(&[folder.path().display().to_string()], &[]), WRONG);
+        assert_eq!(check(&[file.display().to_string()], &[]), USAGE);
+        assert_eq!(check(&[folder.path().display().to_string()], &[]), USAGE);
     }
 
     #[test]
-    fn a_new_file_is_made_once() {
+    fn new_links_the_schema_and_never_overwrites() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("x.toml");
         assert_eq!(
             (new(Some("a/b"), Some(&file)), new(Some("a/b"), Some(&file))),
-            (GOOD, WRONG)
+            (PASSED, USAGE)
         );
-        let text = std::fs::read_to_string(&file).expect("it was written");
+        let text = std::fs::read_to_string(&file).expect("the file exists");
         assert!(
             text.starts_with("#:schema ./schema/scenario-v1.json\n"),
             "{text}"
         );
         assert!(folder.path().join(SCHEMA).is_file());
         let below = folder.path().join("safety/y.toml");
-        assert_eq!(new(Some("y"), Some(&below)), GOOD);
-        let text = std::fs::read_to_string(&below).expect("it was written");
+        assert_eq!(new(Some("y"), Some(&below)), PASSED);
+        let text = std::fs::read_to_string(&below).expect("the file exists");
         assert!(
             text.starts_with("#:schema ../schema/scenario-v1.json\n"),
             "{text}"
@@ -400,7 +412,7 @@ mod tests {
                 &[file.display().to_string()],
                 &["cluster.replicas=3".into()]
             ),
-            GOOD
+            PASSED
         );
     }
 }

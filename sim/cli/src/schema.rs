@@ -1,4 +1,4 @@
-//! `synod schema`: the JSON Schemas of what Synod writes, and of the scenarios that it reads.
+//! `synod schema`: prints the JSON Schemas of result files and scenario files.
 
 use clap::{Args, ValueEnum};
 use synod_core::glossary::names;
@@ -13,29 +13,29 @@ use crate::terminal::print;
 #[command(after_help = "\
 Examples:
   synod schema summary > summary-v1.json
-  synod schema results                 of each line of results.jsonl
+  synod schema results                 the schema of one line of results.jsonl
 
-A later version of the same format may have fields that its schema does not name yet.")]
+Later releases may add fields to a format without changing its version.")]
 pub struct SchemaArgs {
-    /// Of what
+    /// The document to print the schema of
     #[arg(value_enum)]
     document: Document,
 }
 
-/// What there is a schema of.
+/// A document that has a JSON Schema.
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 enum Document {
-    /// summary.json, which `sweep --format json` prints as well
+    /// summary.json, and the output of `sweep --format json`
     Summary,
     /// A line of results.jsonl
     Results,
     /// A line of `trace --as jsonl`
     Events,
-    /// A scenario file, as `scenario schema` prints it
+    /// A scenario file (the same as `scenario schema`)
     Scenario,
 }
 
-/// Runs the command.
+/// Runs `synod schema` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &SchemaArgs) -> u8 {
     match arguments.document {

@@ -1,5 +1,5 @@
-//! What a sweep, or shards that were merged, say when all is done: to a person, and to a CI system
-//! that shows it beside a change.
+//! The final output of `sweep` and `merge`: the terminal summary, the commands that reproduce each
+//! failure, JUnit XML, and GitHub Actions annotations.
 
 use std::io::Write as _;
 use std::iter::repeat;
@@ -22,10 +22,10 @@ use crate::options::Global;
 use crate::terminal::{invocation, print, quoted, say, workflow_command};
 use crate::which::options_of;
 
-/// With `-v`, so many pairs of faults that never met are named; `summary.md` has all of them.
+/// The number of never-combined fault pairs that `-v` lists. `summary.md` lists all of them.
 const PAIRS_SHOWN: usize = 12;
 
-/// Prints the summary: the verdict and the failures, with `-v` all totals.
+/// Prints the verdict and the failures, and with `-v` also the totals and coverage.
 pub fn print_summary(summary: &Summary, title: &str, global: &Global) {
     let verdict = text::verdict(summary, title);
     let (first, rest) = verdict.split_once('\n').unwrap_or((&verdict, ""));
@@ -48,7 +48,7 @@ const fn style(ending: Ending) -> Style {
     colour.on_default().bold()
 }
 
-/// How a failure of this sweep is run again, when its results are in this folder.
+/// Returns the parts of the commands that replay the failures of the sweep in the folder `path`.
 #[must_use]
 pub fn again(info: &RunInfo, path: &Path) -> Again {
     let once = info.once.iter().map(|(name, _)| name);
@@ -63,10 +63,10 @@ pub fn again(info: &RunInfo, path: &Path) -> Again {
     }
 }
 
-/// Writes the summary as JUnit XML into this file.
+/// Writes the summary to `file` as JUnit XML.
 ///
 /// # Errors
-/// When it cannot be written, in words.
+/// Returns a message with the path if the file cannot be written.
 pub fn write_junit(file: &Path, summary: &Summary, again: &Again) -> Result<(), String> {
     write_junit_of(file, summary, again, Part::Whole)
 }
@@ -82,7 +82,10 @@ pub(super) fn write_junit_of(
     written.map_err(|error| format!("{}: {error}", file.display()))
 }
 
-/// Ends each failure on standard error with lines that can be pasted.
+/// Prints the commands that replay, view and shrink each failure to standard error.
+///
+/// `shrunk` holds the result of shrinking each failure, in the same order, and may be shorter.
+/// Known failures and expected failures that did not occur are skipped.
 pub fn say_how_to_repeat(
     failures: &[Failure],
     shrunk: &[Option<Became>],
@@ -101,12 +104,12 @@ pub fn say_how_to_repeat(
         };
         say(&format!("{}:", failure.fingerprint));
         say(&format!("Reproduce with: {} replay {replay}", invocation()));
-        let kept = of_failure(path, &failure.fingerprint);
-        let file = kept.join(SHRUNK);
+        let failure_folder = of_failure(path, &failure.fingerprint);
+        let file = failure_folder.join(SHRUNK);
         match shrunk {
             Some(Ok(smaller)) => {
                 say(&format!(
-                    "Shrunk to {}: {} replay {}",
+                    "Shrunk to {} of faults: {} replay {}",
                     count(smaller.decisions as u64, "line"),
                     invocation(),
                     quoted(&file.to_string_lossy())
@@ -120,7 +123,7 @@ pub fn say_how_to_repeat(
             )),
             None => {}
         }
-        let page = kept.join(PAGE);
+        let page = failure_folder.join(PAGE);
         if page.is_file() {
             say(&format!("View: {}", page.display()));
         }
@@ -149,11 +152,11 @@ pub(super) fn check_step_summary(guard: &mut OutputGuard) -> Result<(), String> 
     file.map_or(Ok(()), |file| guard.file(STEP_SUMMARY, Path::new(&file)))
 }
 
-/// In GitHub Actions: the summary on the page of the step, and annotations on the files of scenarios
-/// that failed. `variable` looks into the environment.
+/// In GitHub Actions, appends the summary to the step summary and annotates the files of failing
+/// scenarios. Does nothing elsewhere. `variable` looks up an environment variable.
 ///
 /// # Errors
-/// When the page cannot be written, in words.
+/// Returns a message with the path if the step summary cannot be written.
 pub fn tell_github(
     summary: &Summary,
     info: &RunInfo,
@@ -199,43 +202,43 @@ mod tests {
     use synod_sweep::seeds::Seeds;
 
     #[test]
-    fn a_run_to_paste_has_its_options() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn replay_arguments_include_the_options_of_the_sweep() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
         let mut info = info(&["a"], Seeds { start: 3, end: 5 }, None, None);
-        let made = sweep_into(place.path(), &info, Behaviour::FailEvery(2), Vec::new());
+        let made = sweep_into(temp.path(), &info, Behaviour::FailEvery(2), Vec::new());
         info.settings.bug = Some("b".to_owned());
         info.settings.scenarios = vec!["my files/a.toml".to_owned()];
-        let run = again(&info, place.path()).run(&made.summary.failures[0]);
+        let run = again(&info, temp.path()).run(&made.summary.failures[0]);
         assert_eq!(run, "'my files/a.toml' --seed 4 --bug b");
     }
 
     #[test]
-    fn github_gets_a_page_when_it_asks_for_one() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn step_summary_is_appended_only_in_github_actions() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
         let info = info(
             &["safety/weather-5"],
             Seeds { start: 0, end: 3 },
             None,
             None,
         );
-        let made = sweep_into(place.path(), &info, Behaviour::FailEvery(2), Vec::new());
-        let page = place.path().join("page.md");
+        let made = sweep_into(temp.path(), &info, Behaviour::FailEvery(2), Vec::new());
+        let page = temp.path().join("page.md");
         let named = page.display().to_string();
-        let told = |actions: &'static str| {
+        let report = |actions: &'static str| {
             tell_github(&made.summary, &info, |name| match name {
                 "GITHUB_ACTIONS" => Some(actions.to_owned()),
                 "GITHUB_STEP_SUMMARY" => Some(named.clone()),
                 _ => None,
             })
         };
-        assert_eq!(told(""), Ok(()));
-        assert!(!page.exists(), "nobody reads it");
-        std::fs::write(&page, "before\n").expect("writes");
-        assert_eq!(told("true"), Ok(()));
-        let text = std::fs::read_to_string(&page).expect("reads");
+        assert_eq!(report(""), Ok(()));
+        assert!(!page.exists(), "written outside GitHub Actions");
+        std::fs::write(&page, "before\n").expect("the file is writable");
+        assert_eq!(report("true"), Ok(()));
+        let text = std::fs::read_to_string(&page).expect("the file is readable");
         assert!(text.starts_with("before\n# Synod: failed\n"), "{text}");
-        std::fs::remove_file(&page).expect("it is there");
-        std::fs::create_dir(&page).expect("writes");
-        assert!(told("true").is_err_and(|message| message.contains("page.md")));
+        std::fs::remove_file(&page).expect("the file exists");
+        std::fs::create_dir(&page).expect("the file is writable");
+        assert!(report("true").is_err_and(|message| message.contains("page.md")));
     }
 }

@@ -1,4 +1,4 @@
-//! `synod sweep`: many seeds, and what they add up to.
+//! `synod sweep`: runs many seeds, writes a result folder and prints a summary.
 
 use std::collections::BTreeSet;
 use std::collections::hash_map::RandomState;
@@ -44,26 +44,29 @@ use crate::{exit, units};
 #[derive(Args, Clone, Debug)]
 #[command(after_help = "\
 Examples:
-  synod sweep                                          2,000 seeds of the mix
+  synod sweep                                          run 2,000 seeds of the default suite
   synod sweep --seeds 0..50000 --verify-determinism 10%
   synod sweep safety/ liveness/deaf-source.toml --seeds 0..500
-  synod sweep --bug accept-below-promise --max-fail 1
+  synod sweep --bug accept-below-promise --max-fail 1  inject a bug; stop at the first failure
   synod sweep --bug promise-before-fsync --only ghost,before-durable
-  synod sweep --checks client                          judged by what a client can see
+  synod sweep --checks client                          use only the black-box checks
   synod sweep --profile nightly --time 30m --shard auto
-  synod sweep safety/ --seeds 0..20 --set longer=10    runs ten times as long
-  synod sweep --profile nightly --set longer=100       a night of runs a hundred times as long
-  synod sweep --resume target/synod/latest             go on after Ctrl-C
+  synod sweep safety/ --seeds 0..20 --set longer=10    make each run ten times as long
+  synod sweep --resume target/synod/latest             continue after Ctrl-C
 
-Without scenarios, seed S runs the one scenario that the mix draws for it. With scenarios, every \
-seed runs in each.
+With scenario arguments, every seed runs in every scenario. Without them, each seed picks one \
+scenario by weight from the default suite, which is the whole library except negative/ and \
+regressions/. The library is ./scenarios if that folder exists, and otherwise built in.
 
-Results go to target/synod/<run-id>/, and to a link `latest` beside it.")]
+Results go to target/synod/<run-id>/, and target/synod/latest links to the newest folder. Failures \
+with the same fingerprint (check, normalised message and panic site) are reported once, with a \
+reproducer.")]
 pub struct SweepArgs {
-    /// Scenario files, folders, or names in the library [default: the mix]
+    /// Scenario files, folders, or names in the library [default: the default suite]
     #[arg(value_name = "SCENARIO|DIR")]
     scenarios: Vec<String>,
-    /// A range of seeds, or so many from a random place: A..B or random:N
+    /// The seeds: A..B (B excluded), or random:N for N consecutive seeds from a random start
+    /// [default: set by --profile]
     #[arg(
         long,
         env = "SYNOD_SEEDS",
@@ -71,16 +74,17 @@ pub struct SweepArgs {
         allow_hyphen_values = true
     )]
     seeds: Option<SeedsArgument>,
-    /// Hand out no new runs after this time (all seeds from 0 on, unless --seeds says which)
+    /// Start no new runs after this time, such as 10m. Without --seeds, seeds count up from 0
+    /// without limit, except in the nightly profile
     #[arg(long, env = "SYNOD_TIME", value_name = "TIME", value_parser = units::duration)]
     time: Option<Duration>,
-    /// This part of the runs only: K/N, the first is 1, or auto from the CI's variables
+    /// Run only shard K of N, counted from 1; `auto` reads K and N from CI or Kubernetes variables
     #[arg(long, env = "SYNOD_SHARD", value_name = "K/N|auto", value_parser = ShardArgument::read)]
     shard: Option<ShardArgument>,
-    /// A set of defaults for the other options
+    /// Defaults for --seeds, --time, --max-fail, --verify-determinism and --shrink
     #[arg(long, env = "SYNOD_PROFILE", value_enum, default_value_t)]
     profile: Profile,
-    /// End after so many failing runs
+    /// Stop after this many failing runs
     #[arg(
         long,
         env = "SYNOD_MAX_FAIL",
@@ -88,18 +92,24 @@ pub struct SweepArgs {
         value_parser = units::count::<u64>(1..),
     )]
     max_fail: Option<u64>,
-    /// Make this share of the runs twice and compare all that comes out [default: 1%]
+    /// Execute this share of the runs twice, and check that the results are identical [default: 1%]
     #[arg(long, env = "SYNOD_VERIFY_DETERMINISM", value_name = "P%", value_parser = units::percent)]
     verify_determinism: Option<u32>,
     /// The folder for the results [default: target/synod/<run-id>]
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
-    /// So many folders of sweeps stay in target/synod, the latest; 0: all. None goes when --out says
-    /// where the results go
-    #[arg(long, env = "SYNOD_KEEP_RUNS", value_name = "N", default_value_t = 20, value_parser = units::count::<usize>(..))]
+    /// Keep this many of the newest result folders in target/synod and delete the rest; 0 keeps
+    /// all. With --out, nothing is deleted
+    #[arg(
+        long,
+        env = "SYNOD_KEEP_RUNS",
+        value_name = "N",
+        default_value_t = 20,
+        value_parser = units::count::<usize>(..),
+    )]
     keep_runs: usize,
-    /// Millions of events for making each of the first five failures smaller, once all runs are
-    /// made; 0: none [default: 20]
+    /// After the sweep, shrink each of the first five failures within this many million simulated
+    /// events; 0 disables shrinking [default: 20]
     #[arg(
         long,
         env = "SYNOD_SHRINK",
@@ -107,20 +117,20 @@ pub struct SweepArgs {
         value_parser = units::count::<u64>(..1_000_000),
     )]
     shrink: Option<u64>,
-    /// Failures that are known and do not count until their day: a TOML file with a [[known]] for each,
-    /// of fingerprint, reason and until, and scenarios if it is known in these alone
+    /// A TOML file of known failures, which do not fail the sweep until they expire. Each
+    /// `[[known]]` entry has `fingerprint`, `reason`, `until` (a date) and optionally `scenarios`
     #[arg(long, env = "SYNOD_KNOWN", value_name = "FILE")]
     known: Option<PathBuf>,
     #[command(flatten)]
     track: TrackOptions,
-    /// Write JUnit XML here as well
+    /// Also write the JUnit XML report to this file
     #[arg(long, env = "SYNOD_JUNIT", value_name = "FILE")]
     junit: Option<PathBuf>,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
-    /// Go on with an interrupted sweep; it keeps its own scenarios, seeds and options, whatever the
-    /// environment says
+    /// Continue the interrupted sweep in this folder, with its original scenarios, seeds and
+    /// options. Environment variables do not override them
     #[arg(long, env = "SYNOD_RESUME", value_name = "DIR")]
     resume: Option<PathBuf>,
     #[command(flatten)]
@@ -145,8 +155,9 @@ impl ShardArgument {
     }
 }
 
-/// What a sweep that goes on has from its beginning. In the environment it is passed over.
-const BEGUN_WITH: [&str; 16] = [
+/// The arguments that a resumed sweep takes from its folder. With `--resume` they are an error on
+/// the command line, and ignored in the environment.
+const FIXED_ON_RESUME: [&str; 16] = [
     "scenarios",
     "seeds",
     "shard",
@@ -165,57 +176,58 @@ const BEGUN_WITH: [&str; 16] = [
     "beyond_contract",
 ];
 
-/// Why these arguments cannot go on with a sweep.
+/// Returns an error message if the command line combines `--resume` with an argument that a resumed
+/// sweep cannot change.
 #[must_use]
 pub fn not_with_resume(arguments: &ArgMatches) -> Option<String> {
     arguments.value_source("resume")?;
     let is_typed = |id: &&&str| arguments.value_source(id) == Some(ValueSource::CommandLine);
-    let typed = BEGUN_WITH.iter().find(is_typed)?;
+    let typed = FIXED_ON_RESUME.iter().find(is_typed)?;
     let typed = match *typed {
         "scenarios" => "scenarios".to_owned(),
         option => format!("--{}", option.replace('_', "-")),
     };
     Some(format!(
-        "--resume goes on with a sweep as it was begun: leave {typed} out, or sweep anew"
+        "--resume keeps the sweep's original settings: remove {typed}, or start a new sweep"
     ))
 }
 
-/// Where the folders of sweeps are, unless it is said.
+/// The default parent of result folders.
 const RUNS: &str = "target/synod";
 
-/// Runs the command.
+/// Runs `synod sweep` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &SweepArgs, global: &Global) -> u8 {
-    let begun = match &arguments.resume {
+    let prepared = match &arguments.resume {
         Some(path) => resume(path),
         None => begin(arguments),
     };
-    let begun = match begun {
-        Ok(begun) => begun,
+    let prepared = match prepared {
+        Ok(prepared) => prepared,
         Err(message) => return fail(exit::USAGE, &message),
     };
-    match sweep(arguments, global, begun) {
+    match sweep(arguments, global, prepared) {
         Ok(status) => status,
         Err(message) => fail(exit::USAGE, &message),
     }
 }
 
-/// What is to be swept, and what of it is known.
-struct Begun {
+/// A new or resumed sweep that is ready to run.
+struct PreparedSweep {
     info: RunInfo,
     path: PathBuf,
-    /// The places of the runs whose results are there.
+    /// The indices of the runs that already have results.
     known: BTreeSet<u64>,
     cost: Cost,
-    /// How long it may still hand out runs.
+    /// The time that remains for starting new runs.
     time: Option<Duration>,
 }
 
-fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
+fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     let profile = arguments.profile;
-    let own =
+    let resolve_latest =
         |given: &String| old::past_latest(Path::new(RUNS), given).unwrap_or_else(|| given.clone());
-    let scenarios = arguments.scenarios.iter().map(own).collect();
+    let scenarios = arguments.scenarios.iter().map(resolve_latest).collect();
     let mut settings = arguments.run.settings(scenarios);
     settings.verify_ppm = arguments.verify_determinism.unwrap_or(profile.verify_ppm());
     let selection = shelf::select(&settings)?;
@@ -228,7 +240,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
         },
         None => profile.seeds(calendar::days()),
     };
-    // A small sweep looks for nondeterminism as well.
+    // Always verify the first seed, so that even a small sweep checks determinism.
     settings.verify_seed = (settings.verify_ppm > 0).then_some(seeds.start);
     let shard = match arguments.shard {
         None => None,
@@ -237,8 +249,8 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
             let found = Shard::detect(|name| std::env::var(name).ok())?;
             if found.is_none() {
                 warn(
-                    "--shard auto: no variables of a CI system or of Kubernetes are set, so this \
-                     runs everything",
+                    "--shard auto found no CI or Kubernetes shard variables, so all runs are \
+                     executed",
                 );
             }
             found
@@ -254,11 +266,11 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     info.time = arguments.time.or(profile.time());
     info.shrink = arguments.shrink.unwrap_or(profile.shrink()) * 1_000_000;
     if let Some(file) = &arguments.known {
-        let (known, past) = known::read(file)?;
+        let (known, expired) = known::read(file)?;
         let checks: Vec<_> = run::checks().chain([PANIC]).collect();
         let scenarios = known::misspelt(&known, &info.scenarios);
-        for sentence in [past, scenarios, known::misspelt_checks(&known, &checks)].concat() {
-            warn(&sentence);
+        for warning in [expired, scenarios, known::misspelt_checks(&known, &checks)].concat() {
+            warn(&warning);
         }
         info.known = known;
     }
@@ -266,7 +278,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
         .out
         .clone()
         .unwrap_or_else(|| Path::new(RUNS).join(calendar::run_id()));
-    Ok(Begun {
+    Ok(PreparedSweep {
         time: info.time,
         info,
         path,
@@ -275,12 +287,12 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     })
 }
 
-fn resume(path: &Path) -> Result<Begun, String> {
+fn resume(path: &Path) -> Result<PreparedSweep, String> {
     let info = folder::read_info(path)?;
     if info.build != build::identity() {
         return Err(format!(
-            "{} was begun by another build ({} at {}, this is {}): its digests cannot be \
-             joined with new ones; sweep anew",
+            "cannot resume {}: it was started by build {} (commit {}), and this is build {}; \
+             digests are not comparable across builds, so start a new sweep",
             path.display(),
             info.build,
             info.commit,
@@ -289,21 +301,21 @@ fn resume(path: &Path) -> Result<Begun, String> {
     }
     shelf::check_unchanged(&info.settings)
         .map_err(|message| format!("{}: {message}", path.display()))?;
-    let known = results(path, &info)?.map(|line| line.map(|(place, _)| place));
+    let known = results(path, &info)?.map(|line| line.map(|(index, _)| index));
     let known: BTreeSet<u64> = known.collect::<Result<_, _>>().map_err(|message| {
-        format!("{message}; delete that line, and its run is made again, or sweep anew")
+        format!("{message}; delete that line to repeat its run, or start a new sweep")
     })?;
     let cost = folder::read_spent(path)?.extended_to(known.len() as u64);
-    // Through the link, the results of another sweep could take this one's place meanwhile.
+    // Resolve the `latest` link now, because another sweep may redirect it meanwhile.
     let path = path
         .canonicalize()
         .map_err(|error| format!("{}: {error}", path.display()))?;
     let here = std::env::current_dir().unwrap_or_default();
-    let near = path.strip_prefix(here).ok();
-    let near = near.filter(|near| !near.as_os_str().is_empty());
-    let path = near.map_or(path.clone(), Path::to_owned);
+    let relative = path.strip_prefix(here).ok();
+    let relative = relative.filter(|relative| !relative.as_os_str().is_empty());
+    let path = relative.map_or(path.clone(), Path::to_owned);
     let spent = Duration::try_from_secs_f64(cost.wall_seconds).unwrap_or_default();
-    Ok(Begun {
+    Ok(PreparedSweep {
         time: info.time.map(|time| time.saturating_sub(spent)),
         info,
         path,
@@ -312,7 +324,8 @@ fn resume(path: &Path) -> Result<Begun, String> {
     })
 }
 
-/// Randomness from the system, without a dependency: the keys of a standard hasher.
+/// Returns a random number from the operating system. `RandomState` provides one without a new
+/// dependency.
 fn entropy() -> u64 {
     RandomState::new().build_hasher().finish()
 }
@@ -332,17 +345,19 @@ fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(
     check_step_summary(&mut guard)
 }
 
-fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, String> {
-    let Begun {
+fn sweep(arguments: &SweepArgs, global: &Global, prepared: PreparedSweep) -> Result<u8, String> {
+    let PreparedSweep {
         info,
         path,
         known,
         cost,
         time,
-    } = begun;
+    } = prepared;
     let time = arguments.time.or(time);
     if time == Some(Duration::ZERO) {
-        return Err("the time of this sweep is over: give it more with --time 10m".to_owned());
+        return Err(
+            "this sweep has used up its time limit: extend it, such as with --time 10m".to_owned(),
+        );
     }
     check_outputs(arguments, &info, &path)?;
     let mut source = shelf::open(&info.settings)?;
@@ -356,26 +371,30 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
     if arguments.out.is_none() && arguments.resume.is_none() {
         folder::link_latest(&path);
         let runs = Path::new(RUNS);
-        // What is swept may be of an old sweep.
+        // Delete nothing if an input, such as a reproducer, is in an old result folder.
         let keep = info.given_in(runs).map_or(arguments.keep_runs, |_| 0);
-        for gone in old::prune(runs, keep) {
-            tracing::info!(target: LOG_TARGET, "removed {}, an old sweep", gone.display());
+        for removed in old::prune(runs, keep) {
+            let removed = removed.display();
+            tracing::info!(target: LOG_TARGET, "removed {removed}, the results of an old sweep");
         }
     }
     let again = again(&info, &path);
     let interrupted = terminal::interrupts();
     let size = Roster::of(&info).size();
     let endless = time.is_some() && info.seeds.end == u64::MAX;
-    let mut audience = Watching {
+    let mut audience = TerminalProgress {
         bar: terminal::progress(global, (!endless).then_some(size)),
         lines: arguments.format == Format::Jsonl,
     };
-    let is_tonight = arguments.profile == Profile::Nightly && arguments.seeds.is_none();
-    if is_tonight && arguments.resume.is_none() && !global.quiet {
-        say(&format!("{}; its base is the day in UTC", info.title()));
+    let has_dated_seeds = arguments.profile == Profile::Nightly && arguments.seeds.is_none();
+    if has_dated_seeds && arguments.resume.is_none() && !global.quiet {
+        say(&format!(
+            "{}; the seed range is derived from today's date in UTC",
+            info.title()
+        ));
     }
     tracing::info!(target: LOG_TARGET,
-        "{}: {size} runs by {} workers, results in {}",
+        "{}: {size} runs on {} workers, results in {}",
         info.title(),
         arguments.work.jobs(),
         path.display()
@@ -396,17 +415,17 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
         repeated_otherwise,
     } = coordinator::sweep(&info, conduct, &mut place, Some(&mut folder), &mut audience);
     let written = unwritten.is_none();
-    let own = written.then(|| path.join(JUNIT));
+    let default_junit = written.then(|| path.join(JUNIT));
     let part = info
         .shard
         .map_or(Part::Whole, |it| Part::Shard(it.index, it.of));
-    for file in own.iter().chain(&arguments.junit) {
+    for file in default_junit.iter().chain(&arguments.junit) {
         broken.extend(write_junit_of(file, &summary, &again, part).err());
     }
     let shrunk = if written && info.shrink > 0 && !interrupted.load(Ordering::Relaxed) {
         let failures = &summary.failures;
         if !failures.is_empty() {
-            audience.bar.set_message("(making failures smaller)");
+            audience.bar.set_message("(shrinking failures)");
         }
         let pool = Pool {
             settings: &info.settings,
@@ -425,8 +444,7 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
         Vec::new()
     });
 
-    broken
-        .extend(unwritten.map(|message| format!("the results there are not complete: {message}")));
+    broken.extend(unwritten.map(|message| format!("the result folder is incomplete: {message}")));
     let written = written.then_some(path.as_path());
     show(&summary, &info, written, arguments.format, global);
     say_how_to_repeat(&summary.failures, &shrunk, &info, &path);
@@ -437,8 +455,8 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
         let _ = fail(
             exit::NONDETERMINISTIC,
             &format!(
-                "{scenario} seed {seed} came out otherwise when it was run again: nondeterminism. \
-                 Where two runs part: {} replay {} --diff {seed} -vv",
+                "nondeterminism: {scenario} seed {seed} gave a different result when it was \
+                 re-run. To find where two runs diverge: {} replay {} --diff {seed} -vv",
                 invocation(),
                 again.run(failure)
             ),
@@ -457,13 +475,14 @@ fn sweep(arguments: &SweepArgs, global: &Global, begun: Begun) -> Result<u8, Str
     Ok(exit::worst(&statuses))
 }
 
-/// Follows a sweep at a terminal.
-struct Watching {
+/// Shows the progress of a sweep on the terminal.
+struct TerminalProgress {
     bar: ProgressBar,
+    /// Whether to print each result as a line of JSON.
     lines: bool,
 }
 
-impl Audience for Watching {
+impl Audience for TerminalProgress {
     fn line(&mut self, line: &ResultLine) {
         if self.lines {
             self.bar.suspend(|| print(&(line.to_json() + "\n")));
@@ -500,7 +519,7 @@ fn show(summary: &Summary, info: &RunInfo, path: Option<&Path>, format: Format, 
                 print(&format!("  results in {}\n", path.display()));
                 if summary.interrupted {
                     let (program, folder) = (invocation(), quoted(&path.to_string_lossy()));
-                    print(&format!("Go on with: {program} sweep --resume {folder}\n"));
+                    print(&format!("Resume with: {program} sweep --resume {folder}\n"));
                 }
             }
         }

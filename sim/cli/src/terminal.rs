@@ -1,5 +1,4 @@
-//! What a person at a terminal sees: data on standard output, progress and diagnostics on standard
-//! error.
+//! Terminal output: results on standard output, progress and diagnostics on standard error.
 
 use std::io::{IsTerminal, Write};
 use std::path::{Path, PathBuf};
@@ -19,7 +18,7 @@ use tracing_subscriber::{EnvFilter, Layer};
 use crate::exit;
 use crate::options::{Color, Global};
 
-/// Sets colours and diagnostics up.
+/// Configures colour and logging from the global options.
 pub fn set_up(global: &Global) {
     let choice = match global.color {
         Color::Auto => anstream::ColorChoice::Auto,
@@ -33,13 +32,13 @@ pub fn set_up(global: &Global) {
         (false, 1) => "info",
         (false, _) => "debug",
     };
-    // What an engine logs is for the story of its run.
-    let own = format!("{LOG_TARGET}={level}");
-    let filter = EnvFilter::try_from_env("SYNOD_LOG").unwrap_or_else(|_| EnvFilter::new(own));
+    // Show only Synod's own log. An engine's log messages go to the event log of its run.
+    let default = format!("{LOG_TARGET}={level}");
+    let filter = EnvFilter::try_from_env("SYNOD_LOG").unwrap_or_else(|_| EnvFilter::new(default));
     let colours = anstream::AutoStream::choice(&std::io::stderr()) != anstream::ColorChoice::Never;
     // A second call, as in tests, keeps the first subscriber.
     let lines = tracing_subscriber::fmt::layer()
-        .with_writer(|| Unheard(std::io::stderr()))
+        .with_writer(|| BestEffortStderr(std::io::stderr()))
         .with_ansi(colours)
         .without_time()
         .with_target(false)
@@ -50,10 +49,10 @@ pub fn set_up(global: &Global) {
         .try_init();
 }
 
-/// Standard error, on which nobody has to listen.
-struct Unheard(std::io::Stderr);
+/// A writer to standard error that ignores I/O errors and escapes CI workflow commands.
+struct BestEffortStderr(std::io::Stderr);
 
-impl Write for Unheard {
+impl Write for BestEffortStderr {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         let _ = self
             .0
@@ -67,11 +66,13 @@ impl Write for Unheard {
     }
 }
 
-/// Whether there is data that could not be printed.
-static UNPRINTED: AtomicBool = AtomicBool::new(false);
+/// Whether a write to standard output has failed.
+static STDOUT_FAILED: AtomicBool = AtomicBool::new(false);
 
-/// Prints data. When nobody reads it any more, that is no error; anything else is told once, and
-/// [`settled`] knows of it.
+/// Prints `text` to standard output, with CI workflow commands escaped.
+///
+/// A closed pipe is not an error. Any other error is reported once, and changes the exit status
+/// through [`settled`].
 pub fn print(text: &str) {
     let mut out = anstream::stdout();
     let printed = out
@@ -79,60 +80,61 @@ pub fn print(text: &str) {
         .and_then(|()| out.flush());
     if let Err(error) = printed
         && error.kind() != std::io::ErrorKind::BrokenPipe
-        && !UNPRINTED.swap(true, Ordering::Relaxed)
+        && !STDOUT_FAILED.swap(true, Ordering::Relaxed)
     {
         let _ = fail(exit::HARNESS, &format!("standard output: {error}"));
     }
 }
 
-/// The status in the end, when this is what it is if all data could be printed.
+/// Returns the final exit status: [`exit::HARNESS`] if [`print()`] has failed, and otherwise
+/// `status`.
 #[must_use]
 pub fn settled(status: u8) -> u8 {
-    if UNPRINTED.load(Ordering::Relaxed) {
+    if STDOUT_FAILED.load(Ordering::Relaxed) {
         exit::HARNESS
     } else {
         status
     }
 }
 
-/// Says something on standard error.
+/// Prints a line to standard error, with CI workflow commands escaped.
 pub fn say(text: &str) {
     let _ = writeln!(anstream::stderr(), "{}", inert(text));
 }
 
-/// Prints a GitHub Actions workflow command, which [`say`] would defuse.
+/// Prints a GitHub Actions workflow command, which [`say`] would escape.
 pub(super) fn workflow_command(line: &str) {
     let _ = writeln!(anstream::stderr(), "{line}");
 }
 
-/// Says what went wrong and returns the status.
+/// Prints `message` as an error and returns `status`.
 #[must_use]
 pub fn fail(status: u8, message: &str) -> u8 {
     let style = anstyle::AnsiColor::Red.on_default().bold();
-    // What is wrong with a scenario comes with its heading and its picture.
+    // A rendered scenario error already has the prefix.
     let message = message.strip_prefix("error: ").unwrap_or(message);
     say(&format!("{style}error{style:#}: {}", message.trim_end()));
     status
 }
 
-/// Why a command has nothing to show.
+/// An error that ends a command.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failed {
-    /// The status that it ends with.
+    /// The exit status.
     pub status: u8,
-    /// What it says.
+    /// The error message.
     pub message: String,
 }
 
 impl Failed {
-    /// Says it and returns the status.
+    /// Prints the error and returns the exit status.
     #[must_use]
     pub fn told(&self) -> u8 {
         fail(self.status, &self.message)
     }
 }
 
-/// What was asked for is not there, or cannot be read.
+/// A plain message is a usage error: an input is missing or unreadable.
 impl From<String> for Failed {
     fn from(message: String) -> Self {
         let status = exit::USAGE;
@@ -147,14 +149,14 @@ impl From<Broken> for Failed {
     }
 }
 
-/// A word of warning.
+/// Prints a warning to standard error.
 pub fn warn(message: &str) {
     let style = anstyle::AnsiColor::Yellow.on_default().bold();
     say(&format!("{style}warning{style:#}: {message}"));
 }
 
-/// A flag that Ctrl-C and a polite kill set, one for all who ask. The second time, the process ends at
-/// once.
+/// Returns the process-wide flag that Ctrl-C or SIGTERM sets. The first call installs the signal
+/// handler. A second signal exits the process immediately.
 #[must_use]
 pub fn interrupts() -> Arc<AtomicBool> {
     static FLAG: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
@@ -166,14 +168,15 @@ pub fn interrupts() -> Arc<AtomicBool> {
             }
         };
         if let Err(error) = ctrlc::set_handler(handler) {
-            tracing::debug!(target: LOG_TARGET, "Ctrl-C will end this without a summary: {error}");
+            tracing::debug!(target: LOG_TARGET, "no signal handler, so Ctrl-C will exit without a summary: {error}");
         }
         flag
     });
     Arc::clone(&FLAG)
 }
 
-/// A progress bar over so many runs, drawn when standard error is a terminal and it is wanted.
+/// Returns a progress bar for `length` runs, or a spinner if the number is unknown. It is hidden
+/// with `--no-progress` or `--quiet`, or if standard error is not a terminal.
 #[must_use]
 pub fn progress(global: &Global, length: Option<u64>) -> ProgressBar {
     let wanted = !global.no_progress && !global.quiet && std::io::stderr().is_terminal();
@@ -184,7 +187,7 @@ pub fn progress(global: &Global, length: Option<u64>) -> ProgressBar {
     };
     let bar = ProgressBar::with_draw_target(length, target);
     let template = if length.is_some() {
-        "{elapsed_precise} {wide_bar} {human_pos}/{human_len} runs, {per_sec}, {eta} to go {msg}"
+        "{elapsed_precise} {wide_bar} {human_pos}/{human_len} runs, {per_sec}, {eta} left {msg}"
     } else {
         "{elapsed_precise} {spinner} {human_pos} runs, {per_sec} {msg}"
     };
@@ -194,24 +197,25 @@ pub fn progress(global: &Global, length: Option<u64>) -> ProgressBar {
     bar
 }
 
-/// How this program is called in this place, so that a line that begins with it can be pasted: by
-/// `cargo run` in the workspace that it was built from, as `synod` when that is what a shell finds,
-/// and by its path otherwise.
+/// Returns the shell command that starts this program, for printing commands that can be pasted.
+///
+/// The command is `cargo run` in the workspace that built the program, `synod` if that name
+/// resolves to it through `PATH`, and otherwise the program's path.
 #[must_use]
 pub fn invocation() -> String {
     let Ok(program) = std::env::current_exe() else {
         return "synod".to_owned();
     };
-    let found = std::env::var_os("PATH").and_then(|path| {
+    let on_path = std::env::var_os("PATH").and_then(|path| {
         std::env::split_paths(&path)
             .map(|folder| folder.join("synod"))
             .find(|candidate| candidate.is_file())
     });
     let folder = std::env::current_dir().unwrap_or_else(|_| PathBuf::from("."));
-    invocation_of(&program, &folder, found.as_deref())
+    invocation_of(&program, &folder, on_path.as_deref())
 }
 
-fn invocation_of(program: &Path, folder: &Path, found: Option<&Path>) -> String {
+fn invocation_of(program: &Path, folder: &Path, on_path: Option<&Path>) -> String {
     let profile = program
         .parent()
         .and_then(Path::file_name)
@@ -230,14 +234,14 @@ fn invocation_of(program: &Path, folder: &Path, found: Option<&Path>) -> String 
             .zip(two.canonicalize().ok())
             .is_some_and(|(one, two)| one == two)
     };
-    if found.is_some_and(|found| same(found, program)) {
+    if on_path.is_some_and(|found| same(found, program)) {
         "synod".to_owned()
     } else {
         quoted(&program.to_string_lossy())
     }
 }
 
-/// The text as one word of a shell.
+/// Quotes `text` as one word for a POSIX shell, if it needs quoting.
 #[must_use]
 pub fn quoted(text: &str) -> String {
     let plain = !text.is_empty()
@@ -256,30 +260,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_asks_for_interrupts_hears_of_the_first_one() {
+    fn all_callers_share_one_interrupt_flag() {
         assert!(Arc::ptr_eq(&interrupts(), &interrupts()));
     }
 
     #[test]
-    fn words_survive_a_shell() {
+    fn special_characters_are_quoted_for_the_shell() {
         assert_eq!(quoted("target/synod/a-b_1.toml"), "target/synod/a-b_1.toml");
         assert_eq!(quoted("my file's"), r"'my file'\''s'");
         assert_eq!(quoted(""), "''");
     }
 
     #[test]
-    fn a_pasted_line_starts_the_same_program() {
-        let place = tempfile::tempdir().expect("a folder");
-        let (root, elsewhere) = (place.path().join("root"), place.path().join("bin"));
+    fn invocation_starts_the_same_program() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
+        let (root, elsewhere) = (temp.path().join("root"), temp.path().join("bin"));
         for folder in [
             root.join("target/release"),
             root.join("target/debug"),
             elsewhere.clone(),
         ] {
-            std::fs::create_dir_all(&folder).expect("writes");
-            std::fs::write(folder.join("synod"), "").expect("writes");
+            std::fs::create_dir_all(&folder).expect("the file is writable");
+            std::fs::write(folder.join("synod"), "").expect("the file is writable");
         }
-        std::fs::write(root.join("Cargo.toml"), "").expect("writes");
+        std::fs::write(root.join("Cargo.toml"), "").expect("the file is writable");
         let of = |program: &Path, found: Option<&Path>| invocation_of(program, &root, found);
         assert_eq!(
             of(&root.join("target/release/synod"), None),

@@ -1,5 +1,5 @@
-//! Scenarios as tests of any crate: `cargo test` runs some seeds of one, and fails with the card of the
-//! first run that does not pass.
+//! Runs scenarios from `cargo test`. A test fails with the failure summary of its first failing
+//! run.
 
 use std::ops::Range;
 use std::path::Path;
@@ -15,9 +15,9 @@ use crate::exit;
 use crate::terminal::quoted;
 use crate::which::options_of;
 
-/// What a test is of: an engine, or the name of one that is built in.
+/// The engine of a test: a reference to a [`Subject`], or the name of a built-in engine.
 pub trait Tested {
-    /// Its name, under which it is known from now on.
+    /// Registers the engine if necessary, and returns its name.
     fn name(self) -> String;
 }
 
@@ -36,10 +36,13 @@ impl<S: Subject> Tested for &'static S {
     }
 }
 
-/// These seeds of a scenario pass, under these settings. `folder` is what a file's path begins at.
+/// Asserts that `scenario` passes with each of `seeds`.
+///
+/// `scenario` is a name in the library, or a path that ends in `.toml` and is relative to `folder`.
 ///
 /// # Panics
-/// With the card of the first run that does not pass, and when there is no such scenario.
+/// Panics with the failure summary of the first run that does not pass. Also panics if the scenario
+/// cannot be loaded or `seeds` is empty.
 #[track_caller]
 pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Settings) {
     let name = if scenario.ends_with(".toml") {
@@ -48,14 +51,14 @@ pub fn passes(folder: &str, scenario: &str, seeds: Range<u64>, mut settings: Set
         scenario.to_owned()
     };
     settings.scenarios = vec![name.clone()];
-    if let Err(message) = tried(&name, seeds, &settings) {
+    if let Err(message) = run_seeds(&name, seeds, &settings) {
         panic!("{}", synod_sweep::job_log::inert(&message));
     }
 }
 
-fn tried(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), String> {
+fn run_seeds(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), String> {
     if seeds.is_empty() {
-        return Err(format!("there is no seed in {seeds:?}"));
+        return Err(format!("the seed range {seeds:?} is empty"));
     }
     let mut source = shelf::open(settings)?;
     let selection = shelf::select(settings)?;
@@ -65,7 +68,7 @@ fn tried(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), Strin
     let reproducers = selection.once.into_iter().map(|(name, _)| name);
     let mut names = selection.names.into_iter().chain(reproducers);
     let (Some(scenario), None) = (names.next(), names.next()) else {
-        return Err(format!("`{name}` is not one scenario"));
+        return Err(format!("`{name}` must match exactly one scenario"));
     };
     let mut run = |seed, keep| {
         let item = Item {
@@ -78,13 +81,13 @@ fn tried(name: &str, seeds: Range<u64>, settings: &Settings) -> Result<(), Strin
     for seed in seeds {
         let record = run(seed, Keep::Line)?.line.record;
         if exit::of_run(record.verdict, record.check.as_deref()) != exit::PASSED {
-            return Err(story(&run(seed, Keep::Story)?, name, settings));
+            return Err(failure_text(&run(seed, Keep::Story)?, name, settings));
         }
     }
     Ok(())
 }
 
-fn story(report: &Report, name: &str, settings: &Settings) -> String {
+fn failure_text(report: &Report, name: &str, settings: &Settings) -> String {
     let record = &report.line.record;
     let again = format!(
         "synod replay {} --seed {}{}",

@@ -1,4 +1,4 @@
-//! What an operation costs and how long it takes, commit by commit.
+//! `sweep --track`: records the cost and latency of an operation per commit, and detects changes.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -17,15 +17,15 @@ use synod_sweep::outputs::OutputGuard;
 use crate::units;
 use crate::which::options_of;
 
-/// Where it is kept.
+/// The options of `sweep` for tracking costs across commits.
 #[derive(Args, Clone, Debug)]
 pub struct TrackOptions {
-    /// Add a line about this commit to a file: runs, failures, what an operation cost and how long clients
-    /// waited. Messages, bytes, syncs or simulated time that differ from the line of the last other commit
-    /// by more than --track-bound fail by name
+    /// Record this commit's runs, failures, cost per operation and client latency in a JSON Lines
+    /// file. Fails if messages, bytes, fsyncs or simulated latency differ from the previous
+    /// commit's by more than --track-bound
     #[arg(long, env = "SYNOD_TRACK", value_name = "FILE")]
     track: Option<PathBuf>,
-    /// How much the cost of an operation, or its time, may change from one commit to the next
+    /// The largest change from one commit to the next that --track accepts
     #[arg(
         long,
         env = "SYNOD_TRACK_BOUND",
@@ -49,39 +49,42 @@ impl TrackOptions {
         Ok(())
     }
 
-    /// Keeps the line of this sweep, if it came to its end, and says what an operation costs more or
-    /// less than before.
+    /// Records a completed sweep, and returns a message for each figure that changed by more than
+    /// the bound. Does nothing without `--track`, or if the sweep was interrupted.
     ///
     /// # Errors
-    /// When the file cannot be read or written.
+    /// Fails if the file cannot be read or written.
     pub fn drift(&self, summary: &Summary, info: &RunInfo) -> Result<Vec<String>, String> {
         match &self.track {
             Some(file) if !summary.interrupted => {
                 let commit = commit(&catalog::guests(), Path::new("."));
-                let mark = Mark::of(summary, &commit, &swept(info));
-                keep(file, mark, self.track_bound)
+                let mark = Mark::of(summary, &commit, &sweep_key(info));
+                record(file, mark, self.track_bound)
             }
             _ => Ok(Vec::new()),
         }
     }
 }
 
-/// The commit of what is under test. Synod's own says nothing of a guest's, which is the one that
-/// is checked out in this folder. Where there is none, each build counts as a commit.
-fn commit(guests: &[&dyn Subject], folder: &Path) -> String {
-    let commit = if guests.is_empty() {
+/// Returns the commit of the code under test.
+///
+/// With `external` engines this is the commit checked out in `folder`, and otherwise Synod's own.
+/// If the commit is unknown, the build's identity takes its place.
+fn commit(external: &[&dyn Subject], folder: &Path) -> String {
+    let commit = if external.is_empty() {
         (build::info().commit != "unknown").then(|| build::info().commit.to_owned())
     } else {
-        // A package inside somebody else's repository must not claim that one's commit.
+        // An untracked package inside an unrelated repository must not use that repository's
+        // commit.
         git(folder, "ls-files --error-unmatch .").and(git(folder, "rev-parse --short=12 HEAD"))
     };
     commit.unwrap_or_else(|| build::identity().to_owned())
 }
 
-/// What git prints there, if it is installed and ends well.
+/// Runs git in `folder` and returns its output, or `None` if git is missing or fails.
 fn git(folder: &Path, words: &str) -> Option<String> {
     let mut git = Command::new("git");
-    // In a hook these name the hook's repository.
+    // Inside a git hook, these variables point to the hook's repository.
     git.env_remove("GIT_DIR").env_remove("GIT_INDEX_FILE");
     let done = git
         .args(words.split(' '))
@@ -92,11 +95,13 @@ fn git(folder: &Path, words: &str) -> Option<String> {
     done.status.success().then(|| text.trim().to_owned())
 }
 
-/// What was swept, and nothing else is called so.
-fn swept(info: &RunInfo) -> String {
+/// Returns the key under which a sweep is recorded. Only lines with the same key are compared.
+///
+/// The wording is part of the file format, so it must never change.
+fn sweep_key(info: &RunInfo) -> String {
     let scenarios = match &info.settings.scenarios[..] {
         [] | [_] => String::new(),
-        // The title counts them.
+        // The rest of the key has only the number of scenarios.
         several => format!(" ({})", several.join(", ")),
     };
     info.title() + &scenarios + &options_of(&info.settings)
@@ -112,7 +117,9 @@ fn read(file: &Path) -> Result<Vec<Mark>, String> {
     }
 }
 
-fn keep(file: &Path, mark: Mark, bound_ppm: u32) -> Result<Vec<String>, String> {
+/// Adds `mark` to the file, replacing any line for the same commit and sweep. Returns the changes
+/// that exceed `bound_ppm`.
+fn record(file: &Path, mark: Mark, bound_ppm: u32) -> Result<Vec<String>, String> {
     let mut lines = read(file)?;
     let drift = mark
         .before(&lines)
@@ -132,31 +139,53 @@ mod tests {
     use synod_reports::record::Costs;
 
     use synod_builtin::abd::Abd;
+    use synod_check::checkers::jury::Jury;
     use synod_sweep::fake::info;
     use synod_sweep::seeds::Seeds;
+    use synod_sweep::settings::Judges;
 
     #[test]
-    fn other_scenarios_are_another_sweep_though_they_are_as_many() {
-        let of =
-            |scenarios: &[&str]| swept(&info(scenarios, Seeds { start: 0, end: 3 }, None, None));
+    fn sweep_key_names_the_scenarios() {
+        let of = |scenarios: &[&str]| {
+            sweep_key(&info(scenarios, Seeds { start: 0, end: 3 }, None, None))
+        };
         assert_eq!(of(&["a", "b"]), "2 scenarios, seeds 0..3 (a, b)");
         assert_eq!(of(&["a"]), "a, seeds 0..3");
-        assert_eq!(of(&[]), "the mix, seeds 0..3", "as it was always called");
+        assert_eq!(
+            of(&[]),
+            "the mix, seeds 0..3",
+            "existing files use this key"
+        );
     }
 
     #[test]
-    fn a_guest_goes_by_its_own_commits_or_else_by_its_builds() {
-        let folder = tempfile::tempdir().expect("a folder");
+    fn sweep_key_keeps_its_released_wording() {
+        let shard = "1/2".parse().expect("the shard is valid");
+        let mut info = info(&["a"], Seeds { start: 0, end: 3 }, None, None);
+        info.shard = Some(shard);
+        info.settings.bug = Some("b".to_owned());
+        info.settings.only = Jury::only(&["ghost".to_owned()]);
+        info.settings.judges = Some(Judges::Client);
+        assert_eq!(
+            sweep_key(&info),
+            "a with b planted, judged by ghost alone, judged by what clients see, seeds 0..3, \
+             shard 1/2 --bug b --only ghost --checks client"
+        );
+    }
+
+    #[test]
+    fn external_engine_uses_its_own_commit_or_else_the_build_identity() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be created");
         let folder = folder.path();
         let commit = || commit(&[&Abd], folder);
         let committed = || {
             let user = "-c user.name=a -c user.email=a@b -c commit.gpgsign=false";
             git(folder, &format!("{user} commit --allow-empty -m a")).map(|_| commit())
         };
-        std::fs::write(folder.join("Cargo.toml"), "").expect("it can be written");
-        // A machine may have no git.
+        std::fs::write(folder.join("Cargo.toml"), "").expect("the file is writable");
+        // Git may not be installed.
         let has_git = git(folder, "init").and(committed()).is_some();
-        assert_eq!(commit(), build::identity(), "nothing of it is tracked");
+        assert_eq!(commit(), build::identity(), "the package is not tracked");
         if has_git {
             git(folder, "add .");
             assert_ne!(committed(), committed());
@@ -164,8 +193,8 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_has_one_line_and_is_compared_with_the_one_before() {
-        let folder = tempfile::tempdir().expect("a folder");
+    fn each_commit_has_one_line_and_is_compared_with_the_previous_commit() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be created");
         let file = folder.path().join("costs.jsonl");
         let mark = |commit: &str, messages| Mark {
             commit: commit.to_owned(),
@@ -180,19 +209,19 @@ mod tests {
             },
             pace: Pace::default(),
         };
-        let kept = |commit: &str, messages| keep(&file, mark(commit, messages), 50_000);
+        let kept = |commit: &str, messages| record(&file, mark(commit, messages), 50_000);
         assert_eq!(kept("a", 100), Ok(Vec::new()));
         assert_eq!(kept("a", 200), Ok(Vec::new()), "the same commit");
         assert_eq!(kept("b", 205), Ok(Vec::new()));
-        let drift = kept("c", 100).expect("it is written");
+        let drift = kept("c", 100).expect("the file is writable");
         assert!(
             drift[0].contains("51.2 % less than the 20.5 of b"),
             "{drift:?}"
         );
-        let text = std::fs::read_to_string(&file).expect("it is there");
+        let text = std::fs::read_to_string(&file).expect("the file exists");
         assert_eq!(text.lines().count(), 3, "{text}");
-        std::fs::write(&file, "{}\n").expect("it can be written");
-        let refused = kept("d", 1).expect_err("no lines");
+        std::fs::write(&file, "{}\n").expect("the file is writable");
+        let refused = kept("d", 1).expect_err("the file has an invalid line");
         assert!(refused.contains("costs.jsonl: line 1: "), "{refused}");
     }
 }

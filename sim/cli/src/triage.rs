@@ -1,4 +1,4 @@
-//! `synod triage`: an issue's text for each distinct failure of a sweep.
+//! `synod triage`: writes a bug report for each distinct failure of a sweep.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -22,26 +22,27 @@ use crate::which::options_of;
 #[command(after_help = "\
 Examples:
   synod triage target/synod/latest
-  synod triage target/synod/latest --out issues      a file for each: FINGERPRINT.md
-  synod triage target/synod/latest --format json     title, marker and body of each
+  synod triage target/synod/latest --out issues      write one FINGERPRINT.md per failure
+  synod triage target/synod/latest --format json     print each report's title, marker and body
 
-The same sweep gives the same text. Each body holds a marker, `synod-fingerprint: NAME`: ask the \
-                        tracker for it before an issue is filed, and none is filed twice.
+The same results always give the same text. Each report contains the marker `synod-fingerprint: \
+FINGERPRINT`. To avoid duplicates, search your issue tracker for the marker before you file a \
+report.
 
-Exit status: 0, also where nothing failed.")]
+Exit status: 0 whether or not the sweep had failures.")]
 pub struct TriageArgs {
-    /// The folder of a sweep, or of a merge
+    /// The result folder of a sweep or a merge
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// Write each issue into this folder, its title in the first line
+    /// Write each report to a Markdown file in this folder, with its title on the first line
     #[arg(long, short, env = "SYNOD_OUT", value_name = "DIR")]
     out: Option<PathBuf>,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
 }
 
-/// Runs the command.
+/// Runs `synod triage` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &TriageArgs) -> u8 {
     let issues = match issues(&arguments.folder) {
@@ -62,14 +63,14 @@ pub fn run(arguments: &TriageArgs) -> u8 {
     match arguments.format {
         Format::Human if issues.is_empty() => print("nothing failed\n"),
         Format::Human => {
-            for one in &issues {
-                print(&one.to_markdown());
+            for issue in &issues {
+                print(&issue.to_markdown());
             }
         }
         Format::Json => print(&document(&issues, Format::Json)),
         Format::Jsonl => issues
             .iter()
-            .for_each(|one| print(&document(one, Format::Jsonl))),
+            .for_each(|issue| print(&document(issue, Format::Jsonl))),
     }
     exit::PASSED
 }
@@ -80,8 +81,8 @@ fn file_name(issue: &Issue) -> String {
 
 fn write(out: &Path, issues: &[Issue]) -> std::io::Result<()> {
     fs::create_dir_all(out)?;
-    for one in issues {
-        fs::write(out.join(file_name(one)), one.to_markdown())?;
+    for issue in issues {
+        fs::write(out.join(file_name(issue)), issue.to_markdown())?;
     }
     Ok(())
 }
@@ -113,7 +114,7 @@ fn issues(folder: &Path) -> Result<Vec<Issue>, String> {
             let name = &failure.fingerprint;
             let shrunk = of_failure(folder, name).join(SHRUNK);
             let shrunk = fs::read_to_string(shrunk).ok();
-            let preceded = preceded.iter().find(|one| one.fingerprint == *name);
+            let preceded = preceded.iter().find(|entry| entry.fingerprint == *name);
             let failure = Failure {
                 scenario: quoted(&info.settings.named(&failure.scenario)),
                 ..failure.clone()
@@ -133,32 +134,33 @@ mod tests {
     use synod_sweep::seeds::Seeds;
 
     #[test]
-    fn each_failure_of_a_sweep_is_an_issue() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn each_distinct_failure_gets_a_report() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
         let info = info(&["a"], Seeds { start: 0, end: 30 }, None, None);
-        let made = sweep_into(place.path(), &info, Behaviour::FailEvery(9), Vec::new());
+        let made = sweep_into(temp.path(), &info, Behaviour::FailEvery(9), Vec::new());
         let [failure] = &made.summary.failures[..] else {
             panic!("{:?}", made.summary.failures);
         };
-        let kept = place.path().join("failures").join(&failure.fingerprint);
-        fs::write(kept.join(SHRUNK), "# small").expect("writes");
-        let found = issues(place.path()).expect("it is a sweep");
+        let kept = temp.path().join("failures").join(&failure.fingerprint);
+        fs::write(kept.join(SHRUNK), "# small").expect("the file is writable");
+        let found = issues(temp.path()).expect("the folder has sweep results");
         assert_eq!(found.len(), 1);
         assert!(found[0].body.contains("# small"), "{}", found[0].body);
         assert!(found[0].body.contains("4 independent seeds of 1 scenario"));
-        let out = place.path().join("issues");
-        write(&out, &found).expect("writes");
+        let out = temp.path().join("issues");
+        write(&out, &found).expect("the file is writable");
         let file = out.join(format!("{}.md", failure.fingerprint));
-        let text = fs::read_to_string(file).expect("reads");
+        let text = fs::read_to_string(file).expect("the file is readable");
         assert!(
             text.starts_with("# agreement: slot 0: two values\n"),
             "{text}"
         );
         assert!(issues(&out).is_err_and(|message| message.contains("run.json")));
     }
+
     #[test]
-    fn an_expected_failure_that_stays_away_is_an_issue() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn missing_expected_failure_gets_a_report() {
+        let temp = tempfile::tempdir().expect("a temporary folder can be created");
         let mut info = info(&["a"], Seeds { start: 0, end: 40 }, None, None);
         let demand = Demand {
             expect_failure: Some("agreement".to_owned()),
@@ -166,14 +168,14 @@ mod tests {
             ..Demand::default()
         };
         info.demands.insert("a".to_owned(), demand);
-        sweep_into(place.path(), &info, Behaviour::Pass, Vec::new());
-        let lines = read_results(place.path()).expect("it is a sweep");
+        sweep_into(temp.path(), &info, Behaviour::Pass, Vec::new());
+        let lines = read_results(temp.path()).expect("the folder has sweep results");
         let without = lines.into_iter().map(|line| ResultLine {
             expected: Some(false),
             ..line
         });
-        sweep_into(place.path(), &info, Behaviour::Pass, without.collect());
-        let found = issues(place.path()).expect("it is a sweep");
+        sweep_into(temp.path(), &info, Behaviour::Pass, without.collect());
+        let found = issues(temp.path()).expect("the folder has sweep results");
         assert_eq!(found.len(), 1);
         assert!(
             found[0].body.contains("in 40 runs of 40"),

@@ -1,4 +1,5 @@
-//! `synod scenario try`: what a scenario does, an author's first question.
+//! `synod scenario try`: measures the effect of a scenario's faults, and which injected bugs it
+//! catches.
 
 use std::time::{Duration, Instant};
 
@@ -22,13 +23,13 @@ use crate::terminal::{self, fail, invocation, print, quoted, warn};
 use crate::units;
 use crate::which::several;
 
-/// What `--bugs` says when nothing is said.
+/// The value of `--bugs` that selects every bug.
 const ALL: &str = "all";
 
-/// So many plans say which faults there are.
-const PLANS: usize = 20;
+/// The number of plans sampled to find faults that cannot affect the engine.
+const SAMPLED_PLANS: usize = 20;
 
-/// Plants no bug.
+/// The value of `--bugs` that selects no bug.
 const NONE: &str = "none";
 
 /// Arguments of `scenario try`.
@@ -40,17 +41,18 @@ Examples:
   synod scenario try safety/weather-3 --bugs accept-below-promise --bug-seeds 20
   synod scenario try storage/torn-tail --format json
 
-Each seed runs honestly, and once more without each kind of fault that it has: where the two come \
-out alike, the fault changed nothing. Then each planted bug is tried in the first few seeds, until \
-a check catches it; a bug that is not caught there may be in more seeds, which `synod hunt \
---scenario` measures.
+Each seed first runs with no injected bug. It then runs again once per kind of fault, with that \
+kind removed; if the result is identical, the fault had no effect. Finally each bug is injected \
+into the first few seeds, until a check catches it. A missed bug may still be caught with more \
+seeds, which `synod hunt --scenario` measures.
 
-Exit 1 when an honest run failed; 3 when one came to no verdict; 4 when a kind of fault changed no \
-run, a step or nemesis fault never took effect, or a required milestone was never reached.")]
+Exit status: 1 if a run with no injected bug failed; 3 if such a run was inconclusive; 4 if a kind \
+of fault changed no run, a step or nemesis fault never took effect, or a required milestone was \
+never reached.")]
 pub struct TryArgs {
-    /// A file, or a name such as safety/weather-3
+    /// A scenario file, or a name such as safety/weather-3
     scenario: String,
-    /// The seeds of the honest runs
+    /// The seeds to run with no injected bug
     #[arg(
         long,
         env = "SYNOD_SEEDS",
@@ -59,7 +61,7 @@ pub struct TryArgs {
         allow_hyphen_values = true
     )]
     seeds: SeedsArgument,
-    /// The bugs that are planted: all, none, or names
+    /// The bugs to inject: `all`, `none`, or comma-separated names
     #[arg(
         long,
         env = "SYNOD_BUGS",
@@ -68,7 +70,7 @@ pub struct TryArgs {
         default_value = ALL
     )]
     bugs: Vec<String>,
-    /// Each bug is tried in so many seeds, until it is caught
+    /// The maximum number of seeds to try per bug
     #[arg(
         long,
         env = "SYNOD_BUG_SEEDS",
@@ -77,7 +79,7 @@ pub struct TryArgs {
         value_parser = units::count::<u64>(1..=1_000_000),
     )]
     bug_seeds: u64,
-    /// No further bug is tried after this time
+    /// Try no further bugs after this time
     #[arg(
         long,
         env = "SYNOD_TIME",
@@ -86,10 +88,10 @@ pub struct TryArgs {
         default_value = "2m"
     )]
     time: Duration,
-    /// The engine under test [default: the scenario's]
-    #[arg(long, env = "SYNOD_SUBJECT", value_name = "NAME")]
+    /// The engine to test [default: as in the scenario]
+    #[arg(long, env = "SYNOD_SUBJECT", value_name = "ENGINE")]
     subject: Option<String>,
-    /// Override a value: cluster.replicas=5
+    /// Override a scenario key, such as cluster.replicas=5 (repeatable)
     #[arg(
         long = "set",
         value_name = "KEY=VALUE",
@@ -97,14 +99,14 @@ pub struct TryArgs {
         value_delimiter = ';'
     )]
     sets: Vec<String>,
-    /// The form of what goes to standard output
+    /// The output format
     #[arg(long, env = "SYNOD_FORMAT", value_enum, default_value_t)]
     format: Format,
     #[command(flatten)]
     work: WorkOptions,
 }
 
-/// Runs the command.
+/// Runs `synod scenario try` and returns the exit status.
 #[must_use]
 pub fn run(arguments: &TryArgs, global: &Global) -> u8 {
     let plan = match plan(arguments) {
@@ -113,7 +115,7 @@ pub fn run(arguments: &TryArgs, global: &Global) -> u8 {
     };
     let halt = terminal::interrupts();
     let mut place = |settings: &Settings| -> Result<Place<'static>, String> {
-        // In this process the source lives as long as the command.
+        // With `--in-process`, the source must live until the command ends.
         let source = shelf::open(settings)?;
         arguments.work.place(Box::leak(source))
     };
@@ -134,7 +136,7 @@ pub fn run(arguments: &TryArgs, global: &Global) -> u8 {
     }
     if !all.untried.is_empty() {
         warn(&format!(
-            "there was no time for {}: raise --time",
+            "the time limit left {} untried: raise --time",
             count(all.untried.len() as u64, "bug")
         ));
     }
@@ -161,7 +163,7 @@ fn plan(arguments: &TryArgs) -> Result<Plan, String> {
         .demands
         .get(&scenario)
         .map_or_else(Vec::new, |demand| demand.milestones.clone());
-    let bugs = planted(&arguments.bugs, subject)?;
+    let bugs = selected_bugs(&arguments.bugs, subject)?;
     let seeds = match arguments.seeds {
         SeedsArgument::Range(seeds) => seeds,
         SeedsArgument::Random(count) => Seeds {
@@ -172,7 +174,7 @@ fn plan(arguments: &TryArgs) -> Result<Plan, String> {
     let out_of_reach = match catalog::find(subject) {
         Some(subject) => {
             let mut source = shelf::open(&settings)?;
-            let plans = (seeds.start..seeds.end).take(PLANS).map(|seed| {
+            let plans = (seeds.start..seeds.end).take(SAMPLED_PLANS).map(|seed| {
                 let target = Target::Scenario(scenario.clone(), seed);
                 Ok(source.plan(&target)?.plan)
             });
@@ -196,7 +198,7 @@ fn only(argument: &str, selection: &Selection) -> Result<String, String> {
     match (selection.names.as_slice(), selection.once.as_slice()) {
         ([name], []) => Ok(name.clone()),
         ([], [_]) => Err(format!(
-            "`{argument}` is a reproducer, which is one run: `{} replay {}` runs it",
+            "`{argument}` is a reproducer, which is a single run: use `{} replay {}`",
             invocation(),
             quoted(argument)
         )),
@@ -204,8 +206,8 @@ fn only(argument: &str, selection: &Selection) -> Result<String, String> {
     }
 }
 
-/// The bugs that are meant, in the order of the list.
-fn planted(words: &[String], subject: &str) -> Result<Vec<String>, String> {
+/// Resolves the values of `--bugs` to bug names.
+fn selected_bugs(words: &[String], subject: &str) -> Result<Vec<String>, String> {
     let all = bugs(subject);
     match words {
         [word] if word == NONE => return Ok(Vec::new()),
@@ -221,10 +223,10 @@ fn planted(words: &[String], subject: &str) -> Result<Vec<String>, String> {
 }
 
 fn status(all: &Tryout, halted: bool, arguments: &TryArgs) -> u8 {
-    let (unfelt, unreached) = (all.unfelt(), all.unreached());
+    let (ineffective, unreached) = (all.unfelt(), all.unreached());
     if let Some(failed) = all.failed.first() {
         let message = format!(
-            "{} of {} failed: look at the first with `{} replay {} --seed {} -v`",
+            "{} of {} failed: inspect the first with `{} replay {} --seed {} -v`",
             all.failed.len(),
             count(all.runs, "run"),
             invocation(),
@@ -236,19 +238,20 @@ fn status(all: &Tryout, halted: bool, arguments: &TryArgs) -> u8 {
         exit::INTERRUPTED
     } else if all.faults.is_empty() && !all.out_of_reach.is_empty() {
         let message = format!(
-            "none of its faults can change anything in this engine: {}",
+            "none of the scenario's faults can affect this engine: {}",
             all.out_of_reach.join(", ")
         );
         fail(exit::VACUOUS, &message)
-    } else if !unfelt.is_empty() {
+    } else if !ineffective.is_empty() {
         let message = format!(
-            "these changed nothing in any run: {}; let them last longer, or strike what is in use",
-            unfelt.join(", ")
+            "these faults had no effect in any run: {}; make them last longer, or target a \
+             replica, link or file that is in use",
+            ineffective.join(", ")
         );
         fail(exit::VACUOUS, &message)
     } else if !unreached.is_empty() {
         let message = format!(
-            "these milestones are asked for and never came: {}; try more seeds, or more faults",
+            "these required milestones were never reached: {}; try more seeds or more faults",
             unreached.join(", ")
         );
         fail(exit::VACUOUS, &message)
@@ -256,7 +259,7 @@ fn status(all: &Tryout, halted: bool, arguments: &TryArgs) -> u8 {
         fail(exit::VACUOUS, "nothing ran")
     } else if !all.undecided.is_empty() {
         let message = format!(
-            "{} of {} came to no verdict",
+            "inconclusive: {} of {}",
             all.undecided.len(),
             count(all.runs, "run")
         );
@@ -273,18 +276,18 @@ fn text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
         .map(|(verdict, runs)| format!("{} {verdict}", grouped(*runs)))
         .collect();
     let mut out = format!(
-        "{} of {}, seeds {}: {}; {} distinct\n",
+        "{} of {}, seeds {}: {}; {}\n",
         count(all.runs, "run"),
         all.scenario,
         plan.seeds,
         verdicts.join(", "),
-        grouped(all.distinct)
+        count(all.distinct, "distinct execution")
     );
     for failed in all.failed.iter().chain(&all.undecided).take(5) {
         out.push_str(&format!(
             "  seed {}: `{}` {}\n",
             failed.seed,
-            failed.check.as_deref().unwrap_or("no verdict"),
+            failed.check.as_deref().unwrap_or("inconclusive"),
             first_line(failed.message.as_deref())
         ));
     }
@@ -294,43 +297,46 @@ fn text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
         let rows: Vec<Vec<String>> = all
             .faults
             .iter()
-            .map(|(kind, felt)| {
+            .map(|(kind, effect)| {
                 let is_entry = FaultEntry::is_key(kind);
                 let changed = if is_entry {
                     String::new()
-                } else if felt.compared > 0 {
-                    grouped(felt.changed)
+                } else if effect.compared > 0 {
+                    grouped(effect.changed)
                 } else {
-                    "cannot be left out".to_owned()
+                    "not removable".to_owned()
                 };
                 vec![
                     kind.clone(),
-                    grouped(felt.runs),
-                    grouped(felt.took_effect),
-                    grouped(felt.times),
+                    grouped(effect.runs),
+                    grouped(effect.took_effect),
+                    grouped(effect.times),
                     changed,
                 ]
             })
             .collect();
         let heading = [
             "fault",
-            "in runs",
-            "took effect in",
-            "times",
-            "changed the run in",
+            "runs with fault",
+            "runs where it fired",
+            "times fired",
+            "runs it changed",
         ];
         out.push_str(&table::plain(&heading, &rows));
     }
     if !all.out_of_reach.is_empty() {
         let kinds = all.out_of_reach.join(", ");
-        out.push_str(&format!("can change nothing in this engine: {kinds}\n"));
+        out.push_str(&format!("faults that cannot affect this engine: {kinds}\n"));
     }
     let milestones: Vec<String> = all
         .milestones
         .iter()
         .map(|(name, runs)| format!("{name} {}", grouped(*runs)))
         .collect();
-    out.push_str(&format!("milestones (runs): {}\n", or_none(&milestones)));
+    out.push_str(&format!(
+        "milestones (runs that reached each): {}\n",
+        or_none(&milestones)
+    ));
     out.push_str(&bugs_text(all, plan, verbose));
     out
 }
@@ -343,30 +349,30 @@ fn bugs_text(all: &Tryout, plan: &Plan, verbose: bool) -> String {
     let caught: Vec<String> = all
         .caught
         .iter()
-        .map(|one| {
-            let check = one.check.as_deref().unwrap_or("a check");
-            format!("{} ({check}, seed {})", one.bug, one.seed)
+        .map(|caught| {
+            let check = caught.check.as_deref().unwrap_or("a check");
+            format!("{} ({check}, seed {})", caught.bug, caught.seed)
         })
         .collect();
     let mut out = format!(
-        "catches {} of {} planted in up to {} each: {}\n",
+        "caught {} of {}, with up to {} each: {}\n",
         grouped(caught.len() as u64),
-        count(tried as u64, "bug"),
+        count(tried as u64, "injected bug"),
         count(plan.bug_seeds.min(all.runs), "seed"),
         or_none(&caught)
     );
-    let idle = all.missed.iter().filter(|one| one.triggered == 0).count();
+    let untriggered = all.missed.iter().filter(|bug| bug.triggered == 0).count();
     if !all.missed.is_empty() {
         out.push_str(&format!(
-            "misses {}, of which {} changed nothing that the engine did{}\n",
+            "missed {}, of which {} never changed the engine's behaviour{}\n",
             grouped(all.missed.len() as u64),
-            grouped(idle as u64),
-            if verbose { ":" } else { "; -v names them" }
+            grouped(untriggered as u64),
+            if verbose { ":" } else { "; -v lists them" }
         ));
     }
     for missed in all.missed.iter().filter(|_| verbose) {
         out.push_str(&format!(
-            "  {}: {}, reached in {}, had an effect in {}\n",
+            "  {}: {}, code reached in {}, behaviour changed in {}\n",
             missed.bug,
             count(missed.runs, "run"),
             grouped(missed.reached),

@@ -1,4 +1,5 @@
-//! Durations, percentages and counts in flags, in the grammar of [scenario files](synod_scenario::units).
+//! Parsers for durations, percentages and counts in flags. They accept the same syntax as
+//! [scenario files](synod_scenario::units).
 
 use std::num::NonZero;
 use std::ops::{Bound, RangeBounds};
@@ -7,16 +8,16 @@ use std::time::Duration;
 use clap::builder::TypedValueParser;
 use synod_scenario::units::{Count, Rate, Time, parse, parse_unbounded};
 
-/// Reads a positive duration such as `10m`, `1.5s`, `1h30m` or `500 ms`.
+/// Parses a positive duration such as `10m`, `1.5s`, `1h30m` or `500 ms`.
 ///
 /// # Errors
-/// When it is no duration, with the shape that one has.
+/// Fails if `text` is not a duration, is not positive, or is 2^32 hours or more.
 pub fn duration(text: &str) -> Result<Duration, String> {
     const NANOS_PER_SECOND: i128 = 1_000_000_000;
-    let nanos = parse_unbounded::<Time>(text).map_err(|wrong| {
+    let nanos = parse_unbounded::<Time>(text).map_err(|error| {
         format!(
             "{}; write a time with its unit: 500ms, 1.5s, 10m, 1h30m",
-            wrong.label
+            error.label
         )
     })?;
     if nanos <= 0 {
@@ -26,16 +27,16 @@ pub fn duration(text: &str) -> Result<Duration, String> {
     let seconds = u64::try_from(nanos / NANOS_PER_SECOND).ok();
     let seconds = seconds.filter(|seconds| *seconds < 3_600 << 32);
     let seconds = seconds.ok_or_else(|| format!("`{text}` is too long"))?;
-    let rest = u32::try_from(nanos % NANOS_PER_SECOND).expect("it is below a second");
+    let rest = u32::try_from(nanos % NANOS_PER_SECOND).expect("the remainder is below one second");
     Ok(Duration::new(seconds, rest))
 }
 
-/// Reads a whole number such as `20000` or `20_000`.
+/// Parses a whole number such as `20000` or `20_000`.
 fn whole<T: TryFrom<i128>>(text: &str) -> Option<T> {
     T::try_from(parse_unbounded::<Count>(text).ok()?).ok()
 }
 
-/// The parser of a flag that takes a whole number in `range`.
+/// Returns the parser for a flag that takes a whole number in `range`.
 pub(super) fn count<T>(
     range: impl RangeBounds<T> + Clone + Send + Sync + 'static,
 ) -> impl TypedValueParser<Value = T>
@@ -46,55 +47,56 @@ where
         whole(text)
             .filter(|number| range.contains(number))
             .ok_or_else(|| {
-                let from = match range.start_bound() {
-                    Bound::Included(low) => format!("from {low}"),
+                let lower = match range.start_bound() {
+                    Bound::Included(low) => format!("at least {low}"),
                     Bound::Excluded(low) => format!("above {low}"),
-                    Bound::Unbounded => "from 0".to_owned(),
+                    Bound::Unbounded => "at least 0".to_owned(),
                 };
-                match range.end_bound() {
-                    Bound::Included(high) => format!("write a whole number {from} to {high}"),
-                    Bound::Excluded(high) => {
-                        format!("write a whole number {from} and below {high}")
-                    }
-                    Bound::Unbounded => format!("write a whole number {from} on"),
-                }
+                let upper = match range.end_bound() {
+                    Bound::Included(high) => format!(" and at most {high}"),
+                    Bound::Excluded(high) => format!(" and below {high}"),
+                    Bound::Unbounded => String::new(),
+                };
+                format!("expected a whole number that is {lower}{upper}")
             })
     }
 }
 
-/// So many workers for each core only wait for each other, and for memory.
-const WORKERS_A_CORE: usize = 8;
+/// The limit on workers per core. More would only compete for CPU time and memory.
+const WORKERS_PER_CORE_MAX: usize = 8;
 
-/// So many workers may be asked for on any machine.
-const WORKERS_ANYWHERE: usize = 64;
+/// The number of workers that is allowed even on a machine with few cores.
+const WORKERS_ALWAYS_ALLOWED: usize = 64;
 
-/// Reads a number of workers.
+/// Parses a number of workers.
 ///
 /// # Errors
-/// When it is no whole number from 1 on, or far more than there are cores.
+/// Fails unless `text` is a whole number from 1 to 64, or to 8 per core if that is more.
 pub fn workers(text: &str) -> Result<NonZero<usize>, String> {
-    let asked: NonZero<usize> = whole(text).and_then(NonZero::new).ok_or_else(|| {
-        "say how many workers, 1 or more; without it there is one for each core".to_owned()
+    let requested: NonZero<usize> = whole(text).and_then(NonZero::new).ok_or_else(|| {
+        "expected a number of workers, 1 or more; the default is one per core".to_owned()
     })?;
     let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-    let most = cores.saturating_mul(WORKERS_A_CORE).max(WORKERS_ANYWHERE);
-    if asked.get() > most {
+    let limit = cores
+        .saturating_mul(WORKERS_PER_CORE_MAX)
+        .max(WORKERS_ALWAYS_ALLOWED);
+    if requested.get() > limit {
         let s = if cores == 1 { "" } else { "s" };
         return Err(format!(
-            "that is more than {cores} core{s} can make use of: say up to {most}; without it there \
-             is one for each core"
+            "that is more than {cores} core{s} can use: the limit is {limit}, and the default is \
+             one per core"
         ));
     }
-    Ok(asked)
+    Ok(requested)
 }
 
-/// Reads `10%`, `0.5%`, `200ppm` or `10` (percent) into parts per million.
+/// Parses `10%`, `0.5%`, `200ppm` or `10` (percent) into parts per million.
 ///
 /// # Errors
-/// When it is no percentage between 0 and 100.
+/// Fails if `text` is not a rate between 0% and 100%.
 pub fn percent(text: &str) -> Result<u32, String> {
     let ppm = parse::<Rate>(text).ok().and_then(|ppm| ppm.try_into().ok());
-    ppm.ok_or_else(|| "say a share between 0% and 100%, like 10% or 0.5%".to_owned())
+    ppm.ok_or_else(|| "expected a percentage between 0% and 100%, such as 10% or 0.5%".to_owned())
 }
 
 #[cfg(test)]
@@ -102,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations() {
+    fn parses_durations() {
         assert_eq!(duration("10m"), Ok(Duration::from_secs(600)));
         assert_eq!(duration("1h30m"), Ok(Duration::from_secs(5_400)));
         assert_eq!(duration("500ms"), Ok(Duration::from_millis(500)));
@@ -123,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_said_to_be_too_little() {
+    fn out_of_range_errors_state_the_limit() {
         assert!(duration("0s").is_err_and(|help| help.contains("1ms or more")));
         assert!(duration("0").is_err_and(|help| help.contains("with its unit")));
         assert_eq!(workers("3").map(NonZero::get), Ok(3));
@@ -178,12 +180,12 @@ mod tests {
         assert_eq!(whole("18446744073709551615"), Some(u64::MAX));
         assert!(
             duration("4294967295h").is_ok(),
-            "only scenarios end within a year"
+            "the limit of one year applies only to scenarios"
         );
     }
 
     #[test]
-    fn percentages() {
+    fn parses_percentages() {
         assert_eq!(
             ["0%", "1%", "0.5%", "100", "10.25%", "0.0001%"].map(percent),
             [

@@ -1,4 +1,4 @@
-//! Which run a command is about: that of a reproducer's file, or a seed of a scenario.
+//! Selects the single run that a command works on: a reproducer file, or a scenario and a seed.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -24,31 +24,31 @@ use crate::scenario_warnings::warn_about_scenarios;
 use crate::terminal::{fail, quoted, say};
 use crate::units;
 
-/// A run.
+/// The arguments that select one run.
 #[derive(Args, Clone, Debug)]
 pub struct Which {
-    /// A reproducer's file, or with --seed a scenario: its file or its name in the library
+    /// A reproducer file; or, with --seed, a scenario file or name
     #[arg(value_name = "REPRO|SCENARIO")]
     pub target: String,
-    /// The seed of the scenario to run
+    /// The seed to run the scenario with
     #[arg(long, env = "SYNOD_SEED", value_name = "S", value_parser = units::count::<u64>(..))]
     pub seed: Option<u64>,
 }
 
-/// A run that fails.
+/// A run that has been executed and has failed.
 pub struct Failing {
-    /// How it is run.
+    /// The inputs of the run.
     pub spec: RunSpec,
-    /// What it gave.
+    /// The result of the run.
     pub record: RunRecord,
-    /// Its failure.
+    /// The failure that a modified run must reproduce.
     pub goal: Goal,
-    /// What a reproducer of it says about itself.
+    /// The metadata for a reproducer of the run.
     pub origin: Origin,
 }
 
 impl Which {
-    /// The run, to be pasted after a command: its target and its options.
+    /// Returns the shell-quoted arguments that select this run with `options`.
     #[must_use]
     pub fn named(&self, options: &RunOptions) -> String {
         let seed = self.seed.map(|seed| format!(" --seed {seed}"));
@@ -56,15 +56,15 @@ impl Which {
         quoted(&self.target) + &seed.unwrap_or_default() + &options
     }
 
-    /// The files that the run is read from.
+    /// Returns the files that the run is loaded from.
     pub(super) fn input_files(&self, options: &RunOptions) -> Vec<PathBuf> {
         shelf::input_files(&options.settings(vec![self.target.clone()]))
     }
 
-    /// What runs are made of, and the one that is meant.
+    /// Resolves the arguments to the run's settings, the source of its plan, and the run itself.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if the arguments do not select exactly one run, or its scenario is invalid.
     pub fn found(
         &self,
         options: &RunOptions,
@@ -76,11 +76,11 @@ impl Which {
                 return Err(if argument.ends_with(".toml") && !path.is_dir() {
                     format!("{argument}: no such file")
                 } else if path.join(REPRO).exists() {
-                    format!("{argument} is a folder: name the {REPRO} in it")
+                    format!("{argument} is a folder: pass the {REPRO} in it")
                 } else {
                     format!(
-                        "`{argument}` is no reproducer's file; to run a scenario, say which seed: \
-                         --seed 0"
+                        "`{argument}` is not a reproducer file; to run a scenario, add a seed, \
+                         such as --seed 0"
                     )
                 });
             }
@@ -96,11 +96,13 @@ impl Which {
         Ok((settings, source, Target::Scenario(name, seed)))
     }
 
-    /// Makes the run, which is to fail. `to_do` is what is asked for: "shrink".
+    /// Executes the run in this process and returns its failure. `action` is the verb for error
+    /// messages, such as "shrink".
     ///
     /// # Errors
-    /// The exit status, when it is said why there is no such failure.
-    pub fn failing(&self, options: &RunOptions, to_do: &str) -> Result<Failing, u8> {
+    /// Prints an error and returns the exit status if the run cannot be loaded, does not fail, or
+    /// is recorded as a hang, a process crash or out of memory.
+    pub fn failing(&self, options: &RunOptions, action: &str) -> Result<Failing, u8> {
         let found = self
             .found(options)
             .and_then(|(settings, mut source, target)| {
@@ -115,29 +117,32 @@ impl Which {
             check.filter(|check| is_lost && [HANG, CRASH, OUT_OF_MEMORY].contains(check))
         {
             let message = format!(
-                "`{check}`: a run that has no end, or ends its process, cannot be tried again and again"
+                "cannot {action} a `{check}` failure: the run hangs or kills its process, so it \
+                 cannot be re-run repeatedly"
             );
             return Err(fail(exit::USAGE, &message));
         }
-        // Here no worker stands between runs, one for each core, and the machine.
-        let each = length::memory(memory::ADDRESS_SPACE, length::length(&drawn.plan.end));
-        memory::limit(each.saturating_mul(1 + jobs(None) as u64));
-        let named = check.map(str::to_owned);
+        // These runs execute in this process, one per core, without a worker's memory limit.
+        let bytes_per_run = length::memory(memory::ADDRESS_SPACE, length::length(&drawn.plan.end));
+        memory::limit(bytes_per_run.saturating_mul(1 + jobs(None) as u64));
+        let recorded_check = check.map(str::to_owned);
         let (mut spec, judges) = spec_of(&settings, drawn);
         let outcome = run(&spec);
         spec.plan.branches.extend_from_slice(&outcome.branches);
         let record = outcome.record;
         let Some(goal) = Goal::of(&record) else {
             let verdict = record.verdict.name();
-            let mut message = format!("there is nothing to {to_do}: the run ended as `{verdict}`");
-            if named.as_deref() == Some(DETERMINISM) {
-                message += "; it came out in two ways once, and `replay` with `--diff` and its own seed shows where";
+            let mut message = format!("there is nothing to {action}: the run ended as `{verdict}`");
+            if recorded_check.as_deref() == Some(DETERMINISM) {
+                message += "; the reproducer records nondeterminism, so use `replay --diff` with \
+                 the run's own seed to find where two runs diverge";
             }
             return Err(fail(exit::VACUOUS, &message));
         };
-        if let Some(named) = named.filter(|named| *named != goal.check) {
+        if let Some(recorded) = recorded_check.filter(|recorded| *recorded != goal.check) {
             say(&format!(
-                "note: the file names `{named}`, and the run fails `{}`: that is what this is about",
+                "note: the reproducer records a `{recorded}` failure, but the run now fails `{}`; \
+                 continuing with that failure",
                 goal.check
             ));
         }
@@ -151,31 +156,31 @@ impl Which {
     }
 }
 
-/// The one scenario that was named, or the reproducer of this seed.
+/// Returns the name of the only scenario in `selection`. A reproducer must be given its own seed.
 fn only(argument: &str, seed: u64, selection: &Selection) -> Result<String, String> {
     match (selection.names.as_slice(), selection.once.as_slice()) {
         ([name], []) => Ok(name.clone()),
         ([], [(name, own)]) if *own == seed => Ok(name.clone()),
         ([], [(_, seed)]) => Err(format!(
-            "`{argument}` is a reproducer and has a seed of its own: write --seed {seed}"
+            "`{argument}` is a reproducer with a fixed seed: use --seed {seed}"
         )),
         _ => Err(several(argument, &selection.all())),
     }
 }
 
-/// Asks for one of the scenarios that an argument holds, by a name that can be pasted.
+/// Returns the error message for an `argument` that matches several scenarios where one is needed.
 pub fn several(argument: &str, names: &[&str]) -> String {
     let files: BTreeSet<&str> = names.iter().map(|name| cell_of(name).0).collect();
-    let like = match names {
+    let example = match names {
         [first, ..] if files.len() == 1 => format!("{argument}{}", cell_of(first).1),
         [first, ..] => (*first).to_owned(),
         [] => String::new(),
     };
     let count = names.len();
-    format!("`{argument}` holds {count} scenarios: name one of them, like {like}")
+    format!("`{argument}` matches {count} scenarios: choose one, such as {example}")
 }
 
-/// The words that say what these settings say of a run, to be pasted after its name.
+/// Returns the shell-quoted flags that recreate `settings`, each with a leading space.
 #[must_use]
 pub fn options_of(settings: &Settings) -> String {
     let judges = settings
@@ -193,8 +198,10 @@ pub fn options_of(settings: &Settings) -> String {
         .subject
         .iter()
         .map(|name| ("subject", name.as_str()));
-    let strategy = settings.strategy.and_then(|one| one.to_possible_value());
-    let strategy = strategy.iter().map(|one| ("strategy", one.get_name()));
+    let strategy = settings
+        .strategy
+        .and_then(|strategy| strategy.to_possible_value());
+    let strategy = strategy.iter().map(|value| ("strategy", value.get_name()));
     options
         .chain(subject)
         .chain(strategy)
