@@ -1,18 +1,21 @@
-//! The engine, and what ties it to the simulator. Here it is a store on a single replica. Put your own
-//! in its place, and raise `replicas` in the scenarios: then every majority must be able to go on.
+//! The engine and its adapter. This example is a key-value store on a single replica.
+//!
+//! Replace it with your engine, then raise `replicas` in the scenarios. Every majority of the
+//! replicas must then be able to make progress.
 
 use synod_sim::prelude::*;
 
-/// The subject. What else it may be asked, and what for, is said at [`Subject`].
+/// Describes the engine to the simulator. [`Subject`] has optional methods that enable more checks.
 pub struct Engine;
 
-/// A bug of your own to plant: `bugs list`, `sweep --bug` and `hunt` know it.
+/// An injectable bug, which tests that the checks work. `bugs list`, `sweep --bug` and `hunt` use
+/// it.
 const ANSWERS_BEFORE_SAVING: Card = Card {
     name: "answers-before-saving",
     component: "storage",
     class: "durability-loss",
     difficulty: "easy",
-    behaviour: "An answer is sent before what it acknowledges is on the disk.",
+    behaviour: "A replica acknowledges a write before the write is durable.",
     source: "the template",
 };
 
@@ -27,7 +30,7 @@ impl Subject for Engine {
 
     fn make(&self, setup: &Setup, _: Node) -> Box<dyn Process> {
         Box::new(Replica {
-            hasty: setup.bug.as_deref() == Some(ANSWERS_BEFORE_SAVING.name),
+            replies_early: setup.bug.as_deref() == Some(ANSWERS_BEFORE_SAVING.name),
             ..Replica::default()
         })
     }
@@ -40,13 +43,13 @@ impl Subject for Engine {
         vec![ANSWERS_BEFORE_SAVING]
     }
 
-    /// With elections, leave this out and say in `leads` which messages show who leads.
+    /// If your engine elects a leader, remove this method and implement `leads`.
     fn has_leader(&self) -> bool {
         false
     }
 }
 
-/// What must survive.
+/// The durable state: the store, and the results of recent requests for deduplication.
 #[derive(Clone, Default)]
 struct State {
     store: KeyValue,
@@ -68,17 +71,19 @@ impl State {
     }
 }
 
-/// A replica, from its boot on. It never blocks, and knows nothing but what it is told.
+/// One replica process, from boot to crash. It never blocks, and does all I/O through [`Output`]s.
 #[derive(Clone, Default)]
 struct Replica {
     state: State,
     cell: Cell,
     ready: bool,
-    /// Answers that rest on what is being saved, and those that rest on what is saved next.
-    covered: Vec<Output>,
-    waiting: Vec<Output>,
-    /// The planted bug, and how often it changed something.
-    hasty: bool,
+    /// Replies to send when the save in progress is durable.
+    awaiting_current_save: Vec<Output>,
+    /// Replies that need another save.
+    awaiting_next_save: Vec<Output>,
+    /// Whether the bug is injected.
+    replies_early: bool,
+    /// How often the bug has changed the replica's behaviour.
     triggered: u64,
 }
 
@@ -88,24 +93,24 @@ impl Replica {
             return;
         };
         if !self.ready {
-            // With others to ask: the one that leads, if this one knows.
+            // Still recovering. A replicated engine passes the leader, if known, instead of `None`.
             let answer = Answer::refused(session, sequence, Refusal::Retry(None));
             return out.push(dialect::reply(to, &answer));
         }
-        // A client that hears nothing sends its request again: it is done once.
-        let who = u64::from(to.0);
-        let result = match self.state.answered.before(who, sequence, answered_below) {
+        // A client retransmits after a timeout, so apply each request at most once.
+        let client = u64::from(to.0);
+        let result = match self.state.answered.before(client, sequence, answered_below) {
             Before::Past => return,
             Before::Done(result) => result,
             Before::New => self.state.store.apply(&call),
         };
-        self.state.answered.done(who, sequence, result.clone());
+        self.state.answered.done(client, sequence, result.clone());
         let answer = dialect::reply(to, &Answer::done(session, sequence, result));
-        if self.hasty {
+        if self.replies_early {
             self.triggered += 1;
             out.push(answer.clone());
         }
-        self.waiting.push(answer);
+        self.awaiting_next_save.push(answer);
     }
 }
 
@@ -114,27 +119,29 @@ impl Process for Replica {
         match input {
             Input::Boot { .. } => self.cell.boot(),
             Input::Request { from, bytes } => {
-                // Damaged bytes are nobody's request.
+                // Drop a request that the network corrupted.
                 if let Some(request) = dialect::request(bytes) {
                     self.on_request(from, request, out);
                 }
             }
             Input::Disk { result, .. } => match self.cell.on_disk(result) {
                 Told::Nothing => {}
-                Told::Read(bytes) => self.state = State::read(&bytes).expect("it is intact"),
+                Told::Read(bytes) => {
+                    self.state = State::read(&bytes).expect("its checksum was valid")
+                }
                 Told::Saved => {
-                    out.append(&mut self.covered);
+                    out.append(&mut self.awaiting_current_save);
                     if !std::mem::replace(&mut self.ready, true) {
                         out.push(Output::Ready);
                     }
                 }
                 Told::Halt(halt) => out.push(halt),
             },
-            // There is nobody to talk to, and nothing to wait for.
+            // A single replica has no peer messages and no timers.
             _ => {}
         }
-        if self.ready && self.cell.is_idle() && !self.waiting.is_empty() {
-            self.covered = std::mem::take(&mut self.waiting);
+        if self.ready && self.cell.is_idle() && !self.awaiting_next_save.is_empty() {
+            self.awaiting_current_save = std::mem::take(&mut self.awaiting_next_save);
             self.cell.save(&self.state.bytes());
         }
         self.cell.pump(out);
@@ -148,6 +155,7 @@ impl Process for Replica {
         Some(Box::new(self.clone()))
     }
 
+    /// Returns how often the bug's code was reached, and how often it changed the behaviour.
     fn bug(&self) -> (u64, u64) {
         (self.triggered, self.triggered)
     }
