@@ -274,6 +274,37 @@ mod tests {
         assert!(again.ends_with("choose another folder with -o"), "{again}");
     }
 
+    /// Cargo reads profiles only from the root of a workspace, so the template needs its own copy.
+    #[test]
+    fn template_profiles_match_the_workspace() {
+        let profiles = |manifest: &str| {
+            let manifest = manifest.replace("SYNOD", "\"0\"");
+            let manifest: toml::Table = manifest.parse().expect("the manifest is valid TOML");
+            manifest["profile"].clone()
+        };
+        let root = concat!(env!("CARGO_MANIFEST_DIR"), "/../../Cargo.toml");
+        let workspace = profiles(&fs::read_to_string(root).expect("the file is readable"));
+        let template = profiles(include_str!("../template/manifest.toml"));
+        for name in ["dev", "release"] {
+            let table =
+                |value: &toml::Value| value.as_table().expect("the value is a table").clone();
+            let (mut expected, mut actual) = (table(&workspace[name]), table(&template[name]));
+            let [mut expected_packages, mut actual_packages] = [&mut expected, &mut actual]
+                .map(|profile| table(&profile.remove("package").expect("overrides exist")));
+            // A harness does not depend on these, and Cargo warns about an unused override.
+            for unused in ["synod-bench", "synod-explore"] {
+                expected_packages.remove(unused);
+            }
+            // The template's top level is for the user's crate, and `*` resets it for dependencies.
+            let dependencies = table(&actual_packages.remove("*").expect("`*` exists"));
+            assert_eq!(actual_packages, expected_packages, "profile.{name}.package");
+            actual.extend(dependencies);
+            for (key, value) in &expected {
+                assert_eq!(actual.get(key), Some(value), "profile.{name}.{key}");
+            }
+        }
+    }
+
     #[test]
     fn invalid_names_and_missing_sources_are_rejected() {
         for name in ["", "My", "a b", "../x", "9x", "synod", "deps"] {
