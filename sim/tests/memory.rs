@@ -1,4 +1,6 @@
-//! What `check-history --memory` says is what the process takes, and not a part of it nor more.
+//! Tests that the peak memory of `check-history` is close to its `--memory` limit.
+//!
+//! This is a separate binary because `getrusage` reports the peak over all child processes.
 
 #![cfg(target_os = "linux")]
 
@@ -7,15 +9,16 @@ use std::process::{Command, Stdio};
 
 use nix::sys::resource::{UsageWho, getrusage};
 
-/// What is said, in bytes.
-const SAID: u64 = 64_000_000;
+/// The value of `--memory`, in bytes.
+const LIMIT_BYTES: u64 = 64_000_000;
 
-/// What the program and the history take.
-const BESIDE: u64 = 24_000_000;
+/// The allowance for the program itself and the history.
+const OVERHEAD_BYTES: u64 = 24_000_000;
 
-/// Values are enqueued at once, each twice, and dequeued one after another; last comes one that was
-/// enqueued before all of them.
-fn hard(values: u32) -> String {
+/// Returns a queue history that needs an exponential search. Each of `values` values is enqueued
+/// twice, all concurrently, and then dequeued sequentially. The last dequeue returns a value that
+/// was enqueued before all the others.
+fn hard_history(values: u32) -> String {
     let (mut history, mut time) = (String::new(), 0);
     let mut event = |process: u32, kind: &str, f: &str, value: Option<u32>| {
         time += 1;
@@ -40,22 +43,26 @@ fn hard(values: u32) -> String {
 }
 
 #[test]
-fn what_is_said_is_what_may_be_taken() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn peak_memory_is_close_to_the_limit() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let file = folder.path().join("hard.jsonl");
-    std::fs::write(&file, hard(11)).expect("writes");
+    std::fs::write(&file, hard_history(11)).expect("the file is writable");
     let status = Command::new(env!("CARGO_BIN_EXE_synod"))
         .args(["check-history", "--model", "queue", "--memory"])
-        .arg((SAID / 1_000_000).to_string())
+        .arg((LIMIT_BYTES / 1_000_000).to_string())
         .arg(&file)
         .stdout(Stdio::null())
         .status()
-        .expect("it runs");
-    assert_eq!(status.code(), Some(3), "the memory did not suffice");
-    let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("the system counts");
-    let peak = u64::try_from(usage.max_rss()).expect("a size") * 1024;
+        .expect("the command starts");
+    assert_eq!(
+        status.code(),
+        Some(3),
+        "the search should exhaust its memory"
+    );
+    let usage = getrusage(UsageWho::RUSAGE_CHILDREN).expect("getrusage succeeds");
+    let peak = u64::try_from(usage.max_rss()).expect("the peak is not negative") * 1024;
     assert!(
-        (SAID * 2 / 3..SAID + BESIDE).contains(&peak),
-        "{SAID} bytes were said, and {peak} were taken"
+        (LIMIT_BYTES * 2 / 3..LIMIT_BYTES + OVERHEAD_BYTES).contains(&peak),
+        "the limit is {LIMIT_BYTES} bytes, and the peak was {peak}"
     );
 }

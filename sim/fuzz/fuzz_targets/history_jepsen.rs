@@ -1,23 +1,35 @@
-//! `cargo +nightly fuzz run history_jepsen`, in `sim/`: any bytes as a history.
+//! Fuzzes the Jepsen history reader, the checker and the HTML report: no input may cause a panic.
+//!
+//! Run `cargo +nightly fuzz run history_jepsen` in `sim/`.
 
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
 use synod_linearizability::checker::answer::explain;
-use synod_linearizability::checker::check::{Verdict, check};
 use synod_linearizability::checker::budget::Budget;
-use synod_reports::page::html::html;
+use synod_linearizability::checker::check::{Verdict, check};
 use synod_linearizability::history::input::{Format, Model, read};
+use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
 fuzz_target!(|bytes: &[u8]| {
-    let budget = Budget { steps: 50_000, bytes: 1 << 18 };
+    let budget = Budget {
+        steps: 50_000,
+        bytes: 1 << 18,
+    };
     for model in [Model::Register, Model::KeyValue] {
-        let Ok(history) = read(bytes, Format::Jepsen, model) else { continue };
+        let Ok(history) = read(bytes, Format::Jepsen, model) else {
+            continue;
+        };
         if let Verdict::NotLinearizable { key } = check(&history, budget).verdict
             && let Some(why) = explain(&history, key, budget)
         {
-            std::hint::black_box(html(&of_history("a history", "not-linearizable", &history, Some(&why))));
+            std::hint::black_box(html(&of_history(
+                "a history",
+                "not-linearizable",
+                &history,
+                Some(&why),
+            )));
         }
     }
 });
