@@ -1,5 +1,5 @@
-//! The engine's storage, in memory. The replica shares it with the engine, and adds to the disk
-//! what of it is new at the end of a step, so what the engine asks for in one step is atomic.
+//! The engine's `Storage`, held in memory. The kit writes the changes to the simulated disk at the
+//! end of each step, so all changes of one step are atomic.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -9,11 +9,11 @@ use omnipaxos::storage::{StopSign, Storage, StorageOp, StorageResult};
 use serde::{Deserialize, Serialize};
 use synod_sim::prelude::*;
 
-use crate::log::{Command, Image};
+use crate::log::{Command, StateSnapshot};
 
-/// What the engine stores beside its log and its snapshot.
+/// The persistent state other than the log and the snapshot.
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct Facts {
+struct Metadata {
     promise: Option<Ballot>,
     accepted: Option<Ballot>,
     decided: usize,
@@ -22,27 +22,27 @@ struct Facts {
 
 #[derive(Default)]
 struct Disk<const S: bool> {
-    facts: Facts,
+    meta: Metadata,
     log: MemoryLog<Command<S>>,
 }
 
-/// The storage, with the engine's hand on it and the replica's.
+/// A handle to the storage, which the engine and the adapter share.
 #[derive(Clone, Default)]
-pub struct Shared<const S: bool>(Rc<RefCell<Disk<S>>>);
+pub struct Store<const S: bool>(Rc<RefCell<Disk<S>>>);
 
-impl<const S: bool> Shared<S> {
+impl<const S: bool> Store<S> {
     pub fn read(stored: &[u8]) -> Self {
         let entry = |bytes: &[u8]| Command(bytes.to_vec());
-        let (log, facts) = MemoryLog::read(stored, entry).expect("it is intact");
-        let facts = bincode::deserialize(&facts).unwrap_or_default();
-        Self(Rc::new(RefCell::new(Disk { facts, log })))
+        let (log, meta) = MemoryLog::read(stored, entry).expect("the stored log is intact");
+        let meta = bincode::deserialize(&meta).unwrap_or_default();
+        Self(Rc::new(RefCell::new(Disk { meta, log })))
     }
 
-    /// What is new since the last time, or everything; none when nothing is new.
+    /// Returns the changes since the last call (all state if `whole`), or `None` if there are none.
     pub fn take(&self, whole: bool) -> Option<Vec<u8>> {
-        let Disk { facts, log } = &mut *self.0.borrow_mut();
-        let facts = || bincode::serialize(facts).expect("all of it can be written");
-        log.take(whole, facts, |command| command.0.clone())
+        let Disk { meta, log } = &mut *self.0.borrow_mut();
+        let meta = || bincode::serialize(meta).expect("serialising cannot fail");
+        log.take(whole, meta, |command| command.0.clone())
     }
 
     pub fn is_new(&self) -> bool {
@@ -53,14 +53,14 @@ impl<const S: bool> Shared<S> {
         self.0.borrow_mut().log.touch();
     }
 
-    fn get<T>(&self, what: impl FnOnce(&Disk<S>) -> T) -> StorageResult<T> {
-        Ok(what(&self.0.borrow()))
+    fn get<T>(&self, action: impl FnOnce(&Disk<S>) -> T) -> StorageResult<T> {
+        Ok(action(&self.0.borrow()))
     }
 
-    fn set(&self, what: impl FnOnce(&mut Facts)) -> StorageResult<()> {
+    fn set(&self, action: impl FnOnce(&mut Metadata)) -> StorageResult<()> {
         let mut disk = self.0.borrow_mut();
         disk.log.touch();
-        what(&mut disk.facts);
+        action(&mut disk.meta);
         Ok(())
     }
 
@@ -71,7 +71,7 @@ impl<const S: bool> Shared<S> {
     }
 }
 
-impl<const S: bool> Storage<Command<S>> for Shared<S> {
+impl<const S: bool> Storage<Command<S>> for Store<S> {
     fn write_atomically(&mut self, ops: Vec<StorageOp<Command<S>>>) -> StorageResult<()> {
         ops.into_iter().try_for_each(|op| match op {
             StorageOp::AppendEntry(entry) => self.append_entry(entry),
@@ -92,7 +92,7 @@ impl<const S: bool> Storage<Command<S>> for Shared<S> {
     }
 
     fn append_entries(&mut self, entries: Vec<Command<S>>) -> StorageResult<()> {
-        // The crate flushes its batch by a timer, empty or not: that is nothing for heartbeats to wait for.
+        // A timer flushes the batch even if it is empty. Heartbeats must not wait for such a write.
         if entries.is_empty() {
             return Ok(());
         }
@@ -100,32 +100,32 @@ impl<const S: bool> Storage<Command<S>> for Shared<S> {
     }
 
     fn append_on_prefix(&mut self, from: usize, entries: Vec<Command<S>>) -> StorageResult<()> {
-        // The crate may count its stop sign, and its own storages let that pass
+        // The crate may count its stop sign in `from`, and its own storages tolerate that
         // (reports/findings/omnipaxos-stop-sign-counted-twice.md).
-        let is_behind_stop = self.get_stopsign()?.is_some() && from > self.get_log_len()?;
-        self.put((!is_behind_stop).then_some(from), entries)
+        let is_after_stop = self.get_stopsign()?.is_some() && from > self.get_log_len()?;
+        self.put((!is_after_stop).then_some(from), entries)
     }
 
     fn set_promise(&mut self, ballot: Ballot) -> StorageResult<()> {
-        self.set(|facts| facts.promise = Some(ballot))
+        self.set(|meta| meta.promise = Some(ballot))
     }
 
     fn set_decided_idx(&mut self, index: usize) -> StorageResult<()> {
-        let before = self.0.borrow().facts.decided;
+        let before = self.0.borrow().meta.decided;
         assert!(before <= index, "decided: {before}, then {index}");
-        self.set(|facts| facts.decided = index)
+        self.set(|meta| meta.decided = index)
     }
 
     fn get_decided_idx(&self) -> StorageResult<usize> {
-        self.get(|disk| disk.facts.decided)
+        self.get(|disk| disk.meta.decided)
     }
 
     fn set_accepted_round(&mut self, ballot: Ballot) -> StorageResult<()> {
-        self.set(|facts| facts.accepted = Some(ballot))
+        self.set(|meta| meta.accepted = Some(ballot))
     }
 
     fn get_accepted_round(&self) -> StorageResult<Option<Ballot>> {
-        self.get(|disk| disk.facts.accepted)
+        self.get(|disk| disk.meta.accepted)
     }
 
     fn get_entries(&self, from: usize, to: usize) -> StorageResult<Vec<Command<S>>> {
@@ -144,15 +144,15 @@ impl<const S: bool> Storage<Command<S>> for Shared<S> {
     }
 
     fn get_promise(&self) -> StorageResult<Option<Ballot>> {
-        self.get(|disk| disk.facts.promise)
+        self.get(|disk| disk.meta.promise)
     }
 
     fn set_stopsign(&mut self, stopsign: Option<StopSign>) -> StorageResult<()> {
-        self.set(|facts| facts.stopsign = stopsign)
+        self.set(|meta| meta.stopsign = stopsign)
     }
 
     fn get_stopsign(&self) -> StorageResult<Option<StopSign>> {
-        self.get(|disk| disk.facts.stopsign.clone())
+        self.get(|disk| disk.meta.stopsign.clone())
     }
 
     fn trim(&mut self, index: usize) -> StorageResult<()> {
@@ -168,14 +168,14 @@ impl<const S: bool> Storage<Command<S>> for Shared<S> {
         self.get(|disk| disk.log.first() as usize)
     }
 
-    fn set_snapshot(&mut self, snapshot: Option<Image<S>>) -> StorageResult<()> {
+    fn set_snapshot(&mut self, snapshot: Option<StateSnapshot<S>>) -> StorageResult<()> {
         let bytes = bincode::serialize(&snapshot)?;
         self.0.borrow_mut().log.set_snapshot(bytes);
         Ok(())
     }
 
-    fn get_snapshot(&self) -> StorageResult<Option<Image<S>>> {
-        // Before the first one there are no bytes.
+    fn get_snapshot(&self) -> StorageResult<Option<StateSnapshot<S>>> {
+        // The bytes are empty until the first snapshot.
         self.get(|disk| bincode::deserialize(disk.log.snapshot()).unwrap_or_default())
     }
 }

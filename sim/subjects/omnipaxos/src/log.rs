@@ -1,9 +1,9 @@
-//! The engine as a replicated log, its entries, and snapshots of what they make.
+//! `OmniPaxos` as a [`ReplicatedLog`], with its entry and snapshot types.
 //!
-//! It does what a program around the crate does that stores synchronously: all that a step sends
-//! leaves when what the engine stored until then is on the disk.
+//! The adapter behaves like an application with synchronous storage: a step's messages are sent
+//! only after everything that the engine has stored so far is durable.
 //!
-//! `SNAPSHOTS` says whether the engine may use them; that is a matter of types for it.
+//! Snapshot support is a const parameter, because the crate selects it by the entry type.
 
 use omnipaxos::messages::Message;
 use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
@@ -14,39 +14,39 @@ use omnipaxos::{ClusterConfig, OmniPaxos, ServerConfig};
 use serde::{Deserialize, Serialize};
 use synod_sim::prelude::*;
 
-use crate::disk::Shared;
-use crate::succession::Succession;
+use crate::disk::Store;
+use crate::succession::ConfigurationChain;
 
-/// An entry of the log: a client's command.
+/// A log entry, which holds one client command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Command<const SNAPSHOTS: bool>(#[serde(with = "serde_bytes")] pub Vec<u8>);
 
 impl<const SNAPSHOTS: bool> Entry for Command<SNAPSHOTS> {
-    type Snapshot = Image<SNAPSHOTS>;
+    type Snapshot = StateSnapshot<SNAPSHOTS>;
 }
 
-/// A snapshot: a state, as `Machine::bytes` writes it, and what is to be done to it. What an append
-/// or a compare-and-set does depends on what was before, so a delta, which is made of entries
-/// alone, keeps them.
+/// A snapshot: a serialised `Machine`, and the commands to apply on top of it. A delta snapshot
+/// is built from entries alone, so it must keep the commands: the result of an append or a
+/// compare-and-set depends on the earlier state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Image<const SNAPSHOTS: bool> {
+pub struct StateSnapshot<const SNAPSHOTS: bool> {
     #[serde(with = "serde_bytes")]
     state: Vec<u8>,
     pub since: Vec<Command<SNAPSHOTS>>,
 }
 
-impl<const SNAPSHOTS: bool> Image<SNAPSHOTS> {
-    /// The state that it is of, when it is complete.
+impl<const SNAPSHOTS: bool> StateSnapshot<SNAPSHOTS> {
+    /// Returns the state that a complete (not a delta) snapshot represents.
     pub fn machine(&self) -> Machine {
-        let mut machine = Machine::read(&self.state).expect("it was written here");
+        let mut machine = Machine::read(&self.state).expect("the snapshot is intact");
         for command in &self.since {
-            machine.apply(&Proposal::read(&command.0).expect("it is whole"), false);
+            machine.apply(&Proposal::read(&command.0).expect("a valid command"), false);
         }
         machine
     }
 }
 
-impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for Image<SNAPSHOTS> {
+impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for StateSnapshot<SNAPSHOTS> {
     fn create(entries: &[Command<SNAPSHOTS>]) -> Self {
         Self {
             state: Machine::default().bytes(),
@@ -65,9 +65,9 @@ impl<const SNAPSHOTS: bool> Snapshot<Command<SNAPSHOTS>> for Image<SNAPSHOTS> {
     }
 }
 
-/// A log that is so long is snapshotted: by the leader for all, or by each for itself.
-const LEADER_SNAPSHOTS: usize = 24;
-const ALL_SNAPSHOT: usize = 40;
+/// The log lengths at which the leader requests a snapshot everywhere, and a replica takes its own.
+const LEADER_SNAPSHOT_ENTRIES: usize = 24;
+const LOCAL_SNAPSHOT_ENTRIES: usize = 40;
 
 const SNAPSHOTS: OwnSetting = OwnSetting {
     name: "snapshots",
@@ -78,23 +78,23 @@ const SNAPSHOTS: OwnSetting = OwnSetting {
 const CONFIGURATIONS: OwnSetting = OwnSetting {
     name: "configurations",
     values: &["one", "many"],
-    doc: "Whether one configuration follows the other, by stop signs; then there are no snapshots.",
+    doc: "Whether replicas keep reconfiguring with stop signs. `many` disables snapshots.",
 };
 
 const PIDS: Ids = Ids { apart: 3 };
 
-/// What the library of scenarios knows by a name of its own has that one.
+/// Labels a message. Kinds use the scenario library's names where possible, so its faults match.
 fn label<const S: bool>(message: &Message<Command<S>>) -> Label {
     let (kind, ballot) = match message {
         Message::SequencePaxos(message) => match &message.msg {
             PaxosMsg::PrepareReq(_) => ("prepare-req", None),
-            PaxosMsg::Prepare(it) => ("prepare", Some(it.n)),
-            PaxosMsg::Promise(it) => ("promise", Some(it.n)),
-            PaxosMsg::AcceptSync(it) => ("accept-sync", Some(it.n)),
-            PaxosMsg::AcceptDecide(it) => ("accept", Some(it.n)),
-            PaxosMsg::Accepted(it) => ("accepted", Some(it.n)),
+            PaxosMsg::Prepare(msg) => ("prepare", Some(msg.n)),
+            PaxosMsg::Promise(msg) => ("promise", Some(msg.n)),
+            PaxosMsg::AcceptSync(msg) => ("accept-sync", Some(msg.n)),
+            PaxosMsg::AcceptDecide(msg) => ("accept", Some(msg.n)),
+            PaxosMsg::Accepted(msg) => ("accepted", Some(msg.n)),
             PaxosMsg::NotAccepted(_) => ("reject", None),
-            PaxosMsg::Decide(it) => ("decide", Some(it.n)),
+            PaxosMsg::Decide(msg) => ("decide", Some(msg.n)),
             PaxosMsg::ProposalForward(_) => ("proposal-forward", None),
             _ => ("other", None),
         },
@@ -103,17 +103,17 @@ fn label<const S: bool>(message: &Message<Command<S>>) -> Label {
             HeartbeatMsg::Reply(_) => ("heartbeat-reply", None),
         },
     };
-    // Before anybody leads there is a ballot of nobody.
+    // The initial ballot belongs to no replica.
     let ballot = ballot.and_then(|ballot| Some((ballot.n.into(), PIDS.node(ballot.pid)?)));
     Label { kind, ballot }
 }
 
 pub struct Log<const S: bool> {
-    /// Its configuration, and the index of its first entry among those of all.
+    /// The configuration id, and the index of its first entry across all configurations.
     id: u32,
     first: u64,
-    pub disk: Shared<S>,
-    pub engine: OmniPaxos<Command<S>, Shared<S>>,
+    pub disk: Store<S>,
+    pub engine: OmniPaxos<Command<S>, Store<S>>,
 }
 
 impl<const S: bool> Log<S> {
@@ -131,15 +131,15 @@ impl<const S: bool> Log<S> {
         let server = ServerConfig {
             pid: PIDS.of(start.node),
             election_tick_timeout: start.timeout(0),
-            // Links lose nothing, and a promise that is doubled costs a prepare phase.
+            // Links lose nothing, and a retransmitted promise costs an extra prepare phase.
             resend_message_tick_timeout: start.timeouts.1 * 2,
             flush_batch_tick_timeout: (knobs.batch_delay.0 / knobs.heartbeat.0).max(1),
             batch_size: if batched { knobs.batch as usize } else { 1 },
             ..ServerConfig::default()
         };
-        let disk = Shared::read(stored);
+        let disk = Store::read(stored);
         let engine = Self::cluster(start, id).build_for_server(server, disk.clone());
-        let engine = engine.expect("it is valid");
+        let engine = engine.expect("the configuration is valid");
         Self {
             id,
             first,
@@ -153,20 +153,20 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     const NAME: &'static str = "omnipaxos";
     #[rustfmt::skip]
     const KINDS: &'static [&'static str] = &[
-        "prepare-req", "prepare", "promise", "accept-sync", "accept", "accepted", "reject", "decide",
-        "proposal-forward", "other", "heartbeat", "heartbeat-reply",
+        "prepare-req", "prepare", "promise", "accept-sync", "accept", "accepted", "reject",
+        "decide", "proposal-forward", "other", "heartbeat", "heartbeat-reply",
     ];
-    /// "Session-based FIFO perfect links", says the paper; the crate asks for nothing in words.
+    /// The paper assumes "session-based FIFO perfect links". The crate's docs state nothing.
     const LINKS: Links = Links::Sessions;
-    /// It has no cluster of one.
+    /// The crate does not support a single replica.
     const REPLICAS: std::ops::RangeInclusive<u8> = 2..=9;
-    /// A tick is its heartbeat.
+    /// The engine sends a heartbeat on every tick.
     const TICKS: u64 = 1;
     const SETTINGS: &'static [OwnSetting] = &[SNAPSHOTS, CONFIGURATIONS];
 
     fn make(setup: &Setup, node: Node) -> Box<dyn Process> {
         match (setup.own(CONFIGURATIONS.name), setup.own(SNAPSHOTS.name)) {
-            (Some("many"), _) => Box::new(Service::<Succession>::new(setup, node)),
+            (Some("many"), _) => Box::new(Service::<ConfigurationChain>::new(setup, node)),
             (_, Some("off")) => Box::new(Service::<Log<false>>::new(setup, node)),
             _ => Box::new(Service::<Log<true>>::new(setup, node)),
         }
@@ -192,7 +192,7 @@ impl<const S: bool> ReplicatedLog for Log<S> {
         self.engine.reconnected(PIDS.of(peer));
     }
 
-    /// Where it does not lead, the engine passes the entry on. It takes none behind a stop sign.
+    /// A follower forwards the entry to the leader. The engine refuses entries after a stop sign.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
         let taken = self.engine.append(Command(command));
         taken.map_err(|_| Refusal::Retry(None))
@@ -201,7 +201,7 @@ impl<const S: bool> ReplicatedLog for Log<S> {
     fn settle(&mut self, host: &mut Host) {
         let engine = &mut self.engine;
         let applied =
-            usize::try_from(host.applied() - self.first).expect("it is an index of the log");
+            usize::try_from(host.applied() - self.first).expect("a log index fits in usize");
         for entry in engine.read_decided_suffix(applied).unwrap_or_default() {
             match entry {
                 LogEntry::Decided(command) => host.apply(&command.0, Leaves::WhenStored),
@@ -209,20 +209,20 @@ impl<const S: bool> ReplicatedLog for Log<S> {
                     host.restore(image.trimmed_idx as u64, image.snapshot.machine());
                 }
                 LogEntry::StopSign(_, true) => host.apply(b"stop", Leaves::WhenStored),
-                other => panic!("the engine says of what is decided: {other:?}"),
+                other => panic!("unexpected entry in the decided suffix: {other:?}"),
             }
         }
         let length = engine.get_decided_idx() - engine.get_compacted_idx();
         let leads = engine.get_current_leader() == Some((engine.get_pid(), true));
-        if S && (length >= ALL_SNAPSHOT || leads && length >= LEADER_SNAPSHOTS) {
+        if S && (length >= LOCAL_SNAPSHOT_ENTRIES || leads && length >= LEADER_SNAPSHOT_ENTRIES) {
             let compacted = engine.snapshot(None, !leads);
-            compacted.expect("what is decided can be snapshotted");
+            compacted.expect("decided entries can be snapshotted");
         }
         let mut messages = Vec::new();
         engine.take_outgoing_messages(&mut messages);
         for message in messages {
             let to = PIDS.node(message.get_receiver()).expect("a replica's id");
-            let bytes = bincode::serialize(&(self.id, &message)).expect("all of it can be written");
+            let bytes = bincode::serialize(&(self.id, &message)).expect("serialising cannot fail");
             host.send(to, label(&message), &bytes, Leaves::WhenStored);
         }
     }

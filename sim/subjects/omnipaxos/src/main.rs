@@ -1,4 +1,4 @@
-//! The simulator's whole command, for the `omnipaxos` crate: `cargo run --release -- sweep`.
+//! The Synod command line for the `omnipaxos` crate. Start with `cargo run --release -- sweep`.
 
 mod disk;
 mod log;

@@ -1,8 +1,8 @@
-//! Reconfiguration. The crate decides where a configuration ends, by a stop sign in its log; the next one
-//! is another engine with a log of its own, and it is the application that starts it.
+//! Reconfiguration. The crate ends a configuration with a stop sign in its log. The application
+//! then starts the next configuration as a new engine with its own log.
 //!
-//! All have the same replicas here, so nobody has to fetch a state. An engine that has stopped keeps running:
-//! whoever lags learns from it what came before the stop.
+//! Every configuration here has the same replicas, so no state transfer is needed. A stopped engine
+//! keeps running, so that lagging replicas can learn the entries before its stop sign.
 
 use std::collections::BTreeMap;
 
@@ -10,31 +10,32 @@ use synod_sim::prelude::*;
 
 use crate::log::Log;
 
-/// A configuration is to end when it has decided so many entries.
-const ENTRIES: usize = 60;
+/// The number of decided entries after which a configuration is asked to end.
+const ENTRIES_PER_CONFIGURATION: usize = 60;
 
-pub struct Succession {
+/// A sequence of engines, one per configuration, which together form one log.
+pub struct ConfigurationChain {
     start: Start,
-    /// From the first configuration on; never empty.
+    /// The engines, starting with the first configuration's. Never empty.
     logs: Vec<Log<false>>,
-    /// What is stored of configurations that this boot has not come to yet.
+    /// The stored bytes of the configurations that have not been started since the last boot.
     stored: BTreeMap<u64, Vec<u8>>,
 }
 
-impl Succession {
-    /// Starts the next configuration, whose log begins at this index.
-    fn succeed(&mut self, first: u64) {
+impl ConfigurationChain {
+    /// Starts the next configuration, whose log begins at index `first`.
+    fn start_next(&mut self, first: u64) {
         let id = self.logs.len() as u32 + 1;
         let stored = self.stored.remove(&id.into()).unwrap_or_default();
         self.logs.push(Log::of(&self.start, id, first, &stored));
     }
 
     fn last(&mut self) -> &mut Log<false> {
-        self.logs.last_mut().expect("there is a first one")
+        self.logs.last_mut().expect("`logs` is never empty")
     }
 }
 
-impl ReplicatedLog for Succession {
+impl ReplicatedLog for ConfigurationChain {
     const NAME: &'static str = Log::<false>::NAME;
     const KINDS: &'static [&'static str] = Log::<false>::KINDS;
     const LINKS: Links = Log::<false>::LINKS;
@@ -43,8 +44,8 @@ impl ReplicatedLog for Succession {
     fn start(start: &Start, mut bytes: &[u8], _: &mut Host) -> Self {
         let mut stored = BTreeMap::<u64, Vec<u8>>::new();
         while let Some(part) = frame::unpack::<1, 1>(bytes) {
-            let of_one = stored.entry(part.words[0]).or_default();
-            of_one.extend(part.texts[0]);
+            let config_bytes = stored.entry(part.words[0]).or_default();
+            config_bytes.extend(part.texts[0]);
             bytes = part.rest;
         }
         let (start, logs) = (start.clone(), Vec::new());
@@ -53,17 +54,17 @@ impl ReplicatedLog for Succession {
             logs,
             stored,
         };
-        all.succeed(0);
+        all.start_next(0);
         all
     }
 
-    /// Any replica asks for the end, and the engine passes that on.
+    /// Any replica may propose the stop sign. The engine forwards it to the leader.
     fn tick(&mut self, host: &mut Host) {
         self.logs.iter_mut().for_each(|log| log.tick(host));
         let next = Log::<false>::cluster(&self.start, self.logs.len() as u32 + 1);
         let engine = &mut self.last().engine;
-        if engine.get_decided_idx() >= ENTRIES {
-            // It refuses when it has a stop sign already.
+        if engine.get_decided_idx() >= ENTRIES_PER_CONFIGURATION {
+            // The engine refuses if it already has a stop sign.
             let _ = engine.reconfigure(next, None);
         }
     }
@@ -86,7 +87,7 @@ impl ReplicatedLog for Succession {
         self.logs.iter_mut().for_each(|log| log.settle(host));
         while let Some(stop) = self.last().engine.is_reconfigured() {
             host.note(format!("{:?}", stop.next_config));
-            self.succeed(host.applied());
+            self.start_next(host.applied());
             self.last().settle(host);
         }
     }

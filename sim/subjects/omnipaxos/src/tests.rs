@@ -1,5 +1,5 @@
-//! What passes, what is found in the crate, and what is planted. What is found is written up in
-//! `reports/findings/`; a test of it that fails says that the crate is mended.
+//! Tests of the adapter, of the injected bugs, and of the findings in `reports/findings/`. A test
+//! of a finding asserts the faulty behaviour, so it fails once the crate is fixed.
 
 use omnipaxos::messages::Message;
 use omnipaxos::messages::sequence_paxos::PaxosMsg;
@@ -9,7 +9,7 @@ use synod_sim::prelude::*;
 use synod_sim::testing::{Judges, Settings};
 use synod_sim::testing::{Tested, passes};
 
-use crate::disk::Shared;
+use crate::disk::Store;
 use crate::log::{Command, Log};
 
 const OMNI: Served<Log<true>> = Served::SUBJECT;
@@ -43,8 +43,8 @@ fn run(set: &[&str], scenario: &str, seed: u64, bug: Option<&str>) {
 
 #[test]
 #[should_panic(expected = "exactly-once")]
-fn with_snapshots_what_was_acknowledged_is_lost() {
-    // Facts would tell sooner.
+fn snapshots_lose_acknowledged_writes() {
+    // Use only the black-box checks, because the others would fail first.
     let settings = Settings {
         subject: Some(Tested::name(&OMNI)),
         judges: Some(Judges::Client),
@@ -67,14 +67,14 @@ fn messages_before_sync_is_found() {
 }
 
 #[test]
-#[should_panic(expected = "2 times, and it was appended 1 times")]
+#[should_panic(expected = "more often than it was appended (2 read, 1 appended)")]
 fn applies_twice_is_found() {
     let bug = Some("applies-twice");
     run(&[WITHOUT_SNAPSHOTS], "safety/lossy-clients", 0, bug);
 }
 
-/// Engines that hear each other at once, and ids from `first` on.
-struct Cluster(Vec<OmniPaxos<Command<true>, Shared<true>>>, u64);
+/// Three engines with instant message delivery, and the first of their consecutive ids.
+struct Cluster(Vec<OmniPaxos<Command<true>, Store<true>>>, u64);
 
 impl Cluster {
     fn new(first: u64) -> Self {
@@ -88,19 +88,19 @@ impl Cluster {
                 pid,
                 ..ServerConfig::default()
             };
-            let engine = cluster.clone().build_for_server(server, Shared::default());
-            engine.expect("it is valid")
+            let engine = cluster.clone().build_for_server(server, Store::default());
+            engine.expect("the configuration is valid")
         };
-        let mut it = Self((first..first + 3).map(build).collect(), first);
+        let mut engines = Self((first..first + 3).map(build).collect(), first);
         for _ in 0..6 {
-            it.0.iter_mut().for_each(OmniPaxos::tick);
-            it.deliver(None, false);
+            engines.0.iter_mut().for_each(OmniPaxos::tick);
+            engines.deliver(None, false);
         }
-        it
+        engines
     }
 
-    /// Until nobody says anything. What `cut` is sent or sends is lost; `twice`: promises are
-    /// doubled. How often somebody was asked for a promise.
+    /// Delivers messages until none is left, and returns the number of `Prepare` messages. Drops
+    /// all messages to or from `cut`, and duplicates each promise if `twice` is set.
     fn deliver(&mut self, cut: Option<u64>, twice: bool) -> usize {
         let mut prepares = 0;
         loop {
@@ -127,12 +127,12 @@ impl Cluster {
         }
     }
 
-    fn at(&mut self, pid: u64) -> &mut OmniPaxos<Command<true>, Shared<true>> {
+    fn at(&mut self, pid: u64) -> &mut OmniPaxos<Command<true>, Store<true>> {
         &mut self.0[(pid - self.1) as usize]
     }
 
     fn leader(&self) -> u64 {
-        self.0[0].get_current_leader().expect("there is one").0
+        self.0[0].get_current_leader().expect("a leader exists").0
     }
 
     fn append(&mut self, proposals: std::ops::Range<u64>, cut: Option<u64>) {
@@ -144,9 +144,9 @@ impl Cluster {
     }
 }
 
-/// `reports/findings/omnipaxos-delta-snapshot.md`.
+/// See `reports/findings/omnipaxos-delta-snapshot.md`.
 #[test]
-fn a_delta_is_merged_into_less_than_what_was_decided() {
+fn delta_snapshot_is_merged_into_the_wrong_base() {
     let mut cluster = Cluster::new(1);
     let late = cluster.leader() % 3 + 1;
     cluster.append(0..3, None);
@@ -156,18 +156,18 @@ fn a_delta_is_merged_into_less_than_what_was_decided() {
     cluster.deliver(None, false);
     assert_eq!(cluster.at(late).get_decided_idx(), 5);
     let log = cluster.at(late).read_decided_suffix(0);
-    let [LogEntry::Snapshotted(snapshotted)] = &log.expect("all is decided")[..] else {
-        panic!("a delta was sent");
+    let [LogEntry::Snapshotted(snapshotted)] = &log.expect("entries are decided")[..] else {
+        panic!("expected the log to be one snapshot");
     };
     assert_eq!(snapshotted.trimmed_idx, 5);
     let machine = snapshotted.snapshot.machine();
-    // It should be all five.
+    // A correct snapshot would hold all five entries.
     assert_eq!(machine.get(b"k").map(|text| &text[..]), Some(&[3, 4][..]));
 }
 
-/// `reports/findings/omnipaxos-stop-sign-counted-twice.md`.
+/// See `reports/findings/omnipaxos-stop-sign-counted-twice.md`.
 #[test]
-fn a_stop_sign_is_gone_after_a_reconnection() {
+fn reconnection_hides_a_decided_stop_sign() {
     let mut cluster = Cluster::new(1);
     let leader = cluster.leader();
     let follower = leader % 3 + 1;
@@ -181,42 +181,42 @@ fn a_stop_sign_is_gone_after_a_reconnection() {
     assert!(cluster.at(follower).is_reconfigured().is_some());
     cluster.at(follower).reconnected(leader);
     cluster.deliver(None, false);
-    // It should be 1, and the stop sign.
+    // The correct results are index 1 and the stop sign.
     assert_eq!(cluster.at(follower).get_accepted_idx(), 2);
     assert_eq!(cluster.at(follower).is_reconfigured(), None);
 }
 
-/// `reports/findings/omnipaxos-trim-ids.md`.
+/// See `reports/findings/omnipaxos-trim-ids.md`.
 #[test]
-fn nothing_is_ever_trimmed_when_ids_do_not_begin_at_1() {
+fn trim_does_nothing_unless_ids_start_at_1() {
     for (first, trimmed) in [(1, 3), (5, 0)] {
         let mut cluster = Cluster::new(first);
         cluster.append(0..3, None);
         let leader = cluster.leader();
         assert!(cluster.at(leader).trim(None).is_ok());
-        // It should be 3 in both.
+        // The correct result is 3 in both cases.
         assert_eq!(cluster.at(leader).get_compacted_idx(), trimmed);
     }
 }
 
-/// `reports/findings/omnipaxos-doubled-promise.md`.
+/// See `reports/findings/omnipaxos-doubled-promise.md`.
 #[test]
-fn a_promise_that_is_sent_again_costs_a_second_prepare_phase() {
+fn retransmitted_promise_causes_a_second_prepare_phase() {
     for twice in [false, true] {
         let mut cluster = Cluster::new(1);
         let leader = cluster.leader();
         cluster.at(leader % 3 + 1).reconnected(leader);
-        // A promise is sent again when no answer came within `resend_message_tick_timeout`.
+        // A follower resends its promise after `resend_message_tick_timeout` without a reply.
         assert_eq!(cluster.deliver(None, twice), 1);
         assert!(cluster.at(leader).append(command(0)).is_ok());
-        // It should be 0 in both.
+        // The correct result is 0 in both cases.
         assert_eq!(cluster.deliver(None, false), usize::from(twice));
     }
 }
 
-/// `reports/findings/omnipaxos-ballots-one-by-one.md`.
+/// See `reports/findings/omnipaxos-ballots-one-by-one.md`.
 #[test]
-fn a_ballot_that_was_promised_is_caught_up_with_one_by_one() {
+fn candidate_raises_its_ballot_by_one_per_round() {
     for gap in [10, 40] {
         let mut cluster = Cluster::new(1);
         let (gone, promised, behind) = (1, 2, 3);
@@ -224,7 +224,7 @@ fn a_ballot_that_was_promised_is_caught_up_with_one_by_one() {
             cluster.at(2 - round % 2).try_become_leader();
             cluster.deliver(Some(behind), false);
         }
-        // Who is behind has a clock that is a little ahead.
+        // The lagging replica ticks first in each round.
         let mut rounds = 0;
         while cluster.at(promised).get_promise().pid == gone || rounds == 0 {
             for pid in [behind, promised] {
@@ -233,12 +233,12 @@ fn a_ballot_that_was_promised_is_caught_up_with_one_by_one() {
             }
             rounds += 1;
         }
-        println!("a gap of {gap}: {rounds}");
-        assert!(rounds >= gap, "{rounds} of {gap}");
+        println!("a gap of {gap} ballots took {rounds} rounds");
+        assert!(rounds >= gap, "{rounds} rounds for a gap of {gap}");
     }
 }
 
-/// Appends its number to a text.
+/// Returns a command that appends the byte `number` to the key `k`.
 fn command(number: u64) -> Command<true> {
     let (key, tag) = (b"k"[..].into(), number.to_le_bytes()[..1].into());
     let proposal = Proposal {

@@ -1,5 +1,5 @@
-//! openraft as a replicated log: its tasks run whenever something has happened, until none of them
-//! can go on.
+//! openraft as a [`ReplicatedLog`]. After each input, its tasks run until all of them are blocked.
+//! `known.toml` has fingerprints of panics in this file, which cover their text and line numbers.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -9,54 +9,54 @@ use std::sync::Arc;
 use futures::executor::LocalPool;
 use openraft::{AsyncRuntime, Config, Raft, Snapshot, SnapshotPolicy};
 use serde_bytes::ByteBuf;
-use synod_sim::prelude::*;
 use synod_sim::adapter::kit::host::Outcome;
+use synod_sim::prelude::*;
 
-use crate::network::{Answer, IDS, Message, Network, Question};
-use crate::runtime::{Simulated, World};
-use crate::store::{Store, Told, Types, Ways, Wish};
+use crate::network::{IDS, Message, Network, Request, Response};
+use crate::runtime::{Runtime, Simulated};
+use crate::store::{Applied, MachineOp, Store, StoreOptions, Types};
 
 const COMMITTED: OwnSetting = OwnSetting {
     name: "committed",
     values: &["saved", "forgotten"],
-    doc: "Whether `save_committed`, which is optional, saves anything.",
+    doc: "Whether the store implements the optional `save_committed`.",
 };
 
 const SNAPSHOTS: OwnSetting = OwnSetting {
     name: "snapshots",
     values: &["newest", "as-they-come"],
-    doc: "Whether one that was being built replaces a newer one that was installed meanwhile, as in \
-          openraft-memstore 0.9.25.",
+    doc: "Whether a snapshot that was still being built may replace a newer installed snapshot, \
+          as in openraft-memstore 0.9.25.",
 };
 
 const INSTALLATION: OwnSetting = OwnSetting {
     name: "installation",
     values: &["apart", "with-the-log"],
-    doc: "Whether a snapshot that is installed reaches the disk after what openraft has the log forget \
-          for it, as two files may, or at the same moment.",
+    doc: "Whether an installed snapshot becomes durable after the log purge that openraft issues \
+          for it, as with separate files, or atomically with the purge.",
 };
 
 pub struct Log {
     id: u64,
-    world: Rc<World>,
+    runtime: Rc<Runtime>,
     pool: LocalPool,
     raft: Raft<Types>,
     store: Store,
     network: Network,
-    /// What `client_write` has returned.
+    /// The results of `client_write` that have not been sent to clients yet.
     written: Rc<RefCell<Vec<Outcome>>>,
-    /// Reads that may be answered, and below which index they have to see the log.
+    /// The confirmed reads, as (read id, read index). The read index is exclusive.
     reads: Rc<RefCell<Vec<(u64, u64)>>>,
 }
 
 impl Log {
-    /// Goes on beside all else.
+    /// Spawns a background task on this replica's executor.
     fn spawn(&self, task: impl Future<Output = ()> + 'static) {
-        self.world.within(|| drop(Simulated::spawn(task)));
+        self.runtime.within(|| drop(Simulated::spawn(task)));
     }
 
-    /// Who else may do it, when this replica does not lead.
-    fn elsewhere(&self) -> Result<(), Refusal> {
+    /// Fails with a redirect to the leader, if known, unless this replica is the leader.
+    fn require_leader(&self) -> Result<(), Refusal> {
         let leader = self.raft.metrics().borrow().current_leader;
         if leader == Some(self.id) {
             return Ok(());
@@ -65,45 +65,45 @@ impl Log {
     }
 }
 
-/// openraft's tasks go on, and the machine does what they wish, until none of them can.
-fn run(world: &Rc<World>, pool: &mut LocalPool, store: &Store, host: &mut Host) {
-    world.within(|| {
+/// Runs openraft's tasks and serves their state machine requests until all tasks are blocked.
+fn run(runtime: &Rc<Runtime>, pool: &mut LocalPool, store: &Store, host: &mut Host) {
+    runtime.within(|| {
         loop {
             pool.run_until_stalled();
-            let wishes = store.wishes();
-            if wishes.is_empty() {
+            let machine_ops = store.machine_ops();
+            if machine_ops.is_empty() {
                 break;
             }
-            for wish in wishes {
-                match wish {
-                    Wish::Apply(commands, asked) => {
+            for op in machine_ops {
+                match op {
+                    MachineOp::Apply(commands, reply) => {
                         let execute = |(index, command): (u64, ByteBuf)| {
                             assert!(index == host.applied(), "not the next entry");
                             let outcome = host.execute(&command);
-                            Told { outcome }
+                            Applied { outcome }
                         };
-                        // Who asked may be gone.
-                        drop(asked.send(commands.into_iter().map(execute).collect()));
+                        // The requesting task may have ended.
+                        drop(reply.send(commands.into_iter().map(execute).collect()));
                     }
-                    Wish::Restore(applied, state) => {
-                        let machine = Machine::read(&state).expect("its message was intact");
+                    MachineOp::Restore(applied, state) => {
+                        let machine = Machine::read(&state).expect("the snapshot is intact");
                         host.restore(applied, machine);
                     }
-                    Wish::Tell(asked) => drop(asked.send(host.machine().bytes())),
+                    MachineOp::Serialize(reply) => drop(reply.send(host.machine().bytes())),
                 }
             }
         }
     });
 }
 
-async fn answered(raft: Raft<Types>, question: Question) -> Option<Answer> {
-    Some(match question {
-        Question::Vote(request) => Answer::Vote(raft.vote(request).await.ok()?),
-        Question::Append(request) => Answer::Append(raft.append_entries(request).await.ok()?),
-        Question::Snapshot(vote, meta, state) => {
+async fn handle(raft: Raft<Types>, rpc: Request) -> Option<Response> {
+    Some(match rpc {
+        Request::Vote(request) => Response::Vote(raft.vote(request).await.ok()?),
+        Request::Append(request) => Response::Append(raft.append_entries(request).await.ok()?),
+        Request::Snapshot(vote, meta, state) => {
             let snapshot = Box::new(state);
             let taken = raft.install_full_snapshot(vote, Snapshot { meta, snapshot });
-            Answer::Snapshot(taken.await.ok()?)
+            Response::Snapshot(taken.await.ok()?)
         }
     })
 }
@@ -124,39 +124,39 @@ impl ReplicatedLog for Log {
         let knobs = &start.setup.knobs;
         let milliseconds = |time: u64| (time / 1_000_000).max(1);
         let config = Config {
-            // A third, as in its defaults. A call that takes longer than a heartbeat is given up.
+            // A third, as in openraft's defaults. openraft abandons an RPC after this interval.
             heartbeat_interval: milliseconds(knobs.election_timeout.0.0 / 3),
             election_timeout_min: milliseconds(knobs.election_timeout.0.0),
             election_timeout_max: milliseconds(knobs.election_timeout.1.0) + 1,
-            // A snapshot has to be sent, installed and stored within this.
+            // The time allowed to send, install and store a snapshot.
             install_snapshot_timeout: milliseconds(knobs.election_timeout.1.0 * 10),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(24),
             max_in_snapshot_log_to_keep: 8,
             ..Config::default()
         };
-        let config = Arc::new(config.validate().expect("the settings are right"));
-        let ways = Ways {
+        let config = Arc::new(config.validate().expect("the configuration is valid"));
+        let options = StoreOptions {
             forgets_committed: start.setup.own(COMMITTED.name) == Some("forgotten"),
             keeps_any_snapshot: start.setup.own(SNAPSHOTS.name) == Some("as-they-come"),
             installs_apart: start.setup.own(INSTALLATION.name) != Some("with-the-log"),
         };
-        let (store, network) = (Store::read(stored, ways), Network::new(start.entropy));
+        let (store, network) = (Store::read(stored, options), Network::new(start.entropy));
         if let Some((applied, state)) = store.snapshot() {
-            host.restore(applied, Machine::read(&state).expect("it is intact"));
+            host.restore(applied, Machine::read(&state).expect("an intact snapshot"));
         }
         let id = IDS.of(start.node);
         let mut pool = LocalPool::new();
-        let world = World::new(start.entropy, pool.spawner());
+        let runtime = Runtime::new(start.entropy, pool.spawner());
         let raft = Raft::new(id, config, network.clone(), store.clone(), store.clone());
-        let mut started = world.within(|| Simulated::spawn(raft));
-        run(&world, &mut pool, &store, host);
-        let started = started.try_recv().expect("it does not panic");
+        let mut started = runtime.within(|| Simulated::spawn(raft));
+        run(&runtime, &mut pool, &store, host);
+        let started = started.try_recv().expect("`Raft::new` does not panic");
         let raft = started
             .expect("what its log has forgotten is in a snapshot")
             .expect("its log is intact");
         Self {
             id,
-            world,
+            runtime,
             pool,
             raft,
             store,
@@ -170,30 +170,30 @@ impl ReplicatedLog for Log {
         let Ok(message) = bincode::deserialize::<Message>(bytes) else {
             return;
         };
-        match message.what {
-            Err(answer) => self.network.on_answer(message.number, answer),
-            Ok(question) => {
+        match message.body {
+            Err(answer) => self.network.on_response(message.number, answer),
+            Ok(rpc) => {
                 let (raft, network) = (self.raft.clone(), self.network.clone());
                 self.spawn(async move {
-                    if let Some(answer) = answered(raft, question).await {
-                        let (number, what) = (message.number, Err(answer));
-                        network.send(from, Message { number, what });
+                    if let Some(answer) = handle(raft, rpc).await {
+                        let (number, body) = (message.number, Err(answer));
+                        network.send(from, Message { number, body });
                     }
                 });
             }
         }
     }
 
-    /// Through a joint configuration; who votes no more stays as a learner.
+    /// Changes the voters through a joint configuration. Removed voters stay as learners.
     fn on_voters(&mut self, voters: &[Node]) {
         let ids: BTreeSet<u64> = voters.iter().map(|voter| IDS.of(*voter)).collect();
         let raft = self.raft.clone();
         self.spawn(async move { drop(raft.change_membership(ids, true).await) });
     }
 
-    /// The client is told what `client_write` returns, and nothing when that fails.
+    /// The client gets the result of `client_write`, or no reply if that call fails.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
-        self.elsewhere()?;
+        self.require_leader()?;
         let (raft, written) = (self.raft.clone(), Rc::clone(&self.written));
         self.spawn(async move {
             if let Ok(response) = raft.client_write(command.into()).await {
@@ -204,7 +204,7 @@ impl ReplicatedLog for Log {
     }
 
     fn on_read(&mut self, read: u64, _: &mut Host) -> Option<Result<(), Refusal>> {
-        if let Err(refusal) = self.elsewhere() {
+        if let Err(refusal) = self.require_leader() {
             return Some(Err(refusal));
         }
         let (raft, reads) = (self.raft.clone(), Rc::clone(&self.reads));
@@ -218,13 +218,13 @@ impl ReplicatedLog for Log {
     }
 
     fn settle(&mut self, host: &mut Host) {
-        self.world.pass(host.clock());
-        run(&self.world, &mut self.pool, &self.store, host);
+        self.runtime.advance_to(host.clock());
+        run(&self.runtime, &mut self.pool, &self.store, host);
         if let Err(error) = &self.raft.metrics().borrow().running_state {
             panic!("openraft has ended: {error}");
         }
         for (to, message) in self.network.out() {
-            let bytes = bincode::serialize(&message).expect("memory takes all");
+            let bytes = bincode::serialize(&message).expect("serialising cannot fail");
             host.send(to, message.label(), &bytes, Leaves::AtOnce);
         }
         for outcome in self.written.take() {
@@ -240,6 +240,6 @@ impl ReplicatedLog for Log {
     }
 
     fn on_stored(&mut self) {
-        self.world.within(|| self.store.on_stored());
+        self.runtime.within(|| self.store.on_stored());
     }
 }

@@ -1,4 +1,4 @@
-//! The crate `openraft` under Synod: the simulator's whole command. `cargo run --release -- sweep`.
+//! The Synod command line for the `openraft` crate. Start with `cargo run --release -- sweep`.
 
 mod log;
 mod network;
@@ -40,18 +40,18 @@ mod tests {
         }
     }
 
-    /// `reports/findings/openraft-restarted-leader-reads.md`.
+    /// See `reports/findings/openraft-restarted-leader-reads.md`.
     #[test]
-    #[should_panic(expected = "a read saw the log up to slot 23")]
-    fn a_restarted_leader_answers_from_the_past() {
+    #[should_panic(expected = "a read saw the log only up to slot 23")]
+    fn restarted_leader_serves_a_stale_read() {
         let folder = env!("CARGO_MANIFEST_DIR");
         passes(folder, "found/stale-read.toml", 85..86, openraft(&[]));
     }
 
-    /// `reports/findings/openraft-purge-before-snapshot.md`.
+    /// See `reports/findings/openraft-purge-before-snapshot.md`.
     #[test]
     #[should_panic(expected = "Failed to get log entries")]
-    fn a_log_is_purged_before_its_snapshot_is_stored() {
+    fn log_is_purged_before_its_snapshot_is_stored() {
         let folder = env!("CARGO_MANIFEST_DIR");
         passes(
             folder,
@@ -61,10 +61,10 @@ mod tests {
         );
     }
 
-    /// `reports/findings/openraft-removed-leader-never-campaigns.md`.
+    /// See `reports/findings/openraft-removed-leader-never-campaigns.md`.
     #[test]
-    #[should_panic(expected = "0 of 1 clients had a write answered within 60s")]
-    fn a_leader_that_was_giving_up_its_vote_never_campaigns() {
+    #[should_panic(expected = "within 60s of the heal: 0 of 1 clients completed a write")]
+    fn leader_with_an_uncommitted_removal_never_campaigns() {
         let (folder, file) = (
             env!("CARGO_MANIFEST_DIR"),
             "found/removed-leader-never-campaigns.toml",
@@ -72,17 +72,17 @@ mod tests {
         passes(folder, file, 132..133, openraft(&[]));
     }
 
-    /// `reports/findings/openraft-leader-without-a-quorum.md`.
+    /// See `reports/findings/openraft-leader-without-a-quorum.md`.
     #[test]
     #[should_panic(expected = "no read was answered")]
-    fn a_leader_without_a_quorum_keeps_its_place() {
+    fn leader_without_a_quorum_blocks_elections() {
         passes("", "liveness/quorum-loss", 0..1, openraft(&[]));
     }
 
-    /// `reports/findings/openraft-one-election-timeout.md`.
+    /// See `reports/findings/openraft-one-election-timeout.md`.
     #[test]
     #[should_panic(expected = "no read was answered")]
-    fn a_replica_that_could_win_never_campaigns() {
+    fn only_electable_replica_never_campaigns() {
         passes("", "liveness/constrained", 1..2, openraft(&[]));
     }
 }

@@ -1,5 +1,5 @@
-//! openraft's calls as datagrams: each question has a number, which its answer brings back. Calls are in
-//! no order among each other, as it is with HTTP.
+//! openraft's RPCs over datagrams. Each request has a number, which its response echoes. As with
+//! concurrent HTTP requests, RPCs are not ordered.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -25,38 +25,38 @@ use crate::store::Types;
 pub const IDS: Ids = Ids { apart: 10 };
 
 #[derive(Clone, Serialize, Deserialize)]
-pub enum Question {
+pub enum Request {
     Vote(VoteRequest<u64>),
     Append(AppendEntriesRequest<Types>),
     Snapshot(Vote<u64>, SnapshotMeta<u64, EmptyNode>, ByteBuf),
 }
 
 #[derive(Serialize, Deserialize)]
-pub enum Answer {
+pub enum Response {
     Vote(VoteResponse<u64>),
     Append(AppendEntriesResponse<u64>),
     Snapshot(SnapshotResponse<u64>),
 }
 
-/// A message: the question's number, and one of the two.
+/// A request (`Ok`) or a response (`Err`), with the request's number.
 #[derive(Serialize, Deserialize)]
 pub struct Message {
     pub number: u64,
-    pub what: Result<Question, Answer>,
+    pub body: Result<Request, Response>,
 }
 
 impl Message {
     pub fn label(&self) -> Label {
-        let (kind, vote) = match &self.what {
-            Ok(Question::Vote(request)) => ("prepare", Some(&request.vote)),
-            Ok(Question::Append(request)) if request.entries.is_empty() => {
+        let (kind, vote) = match &self.body {
+            Ok(Request::Vote(request)) => ("prepare", Some(&request.vote)),
+            Ok(Request::Append(request)) if request.entries.is_empty() => {
                 ("heartbeat", Some(&request.vote))
             }
-            Ok(Question::Append(request)) => ("accept", Some(&request.vote)),
-            Ok(Question::Snapshot(vote, ..)) => ("catch-up-reply", Some(vote)),
-            Err(Answer::Vote(_)) => ("promise", None),
-            Err(Answer::Append(_)) => ("accepted", None),
-            Err(Answer::Snapshot(_)) => ("snapshot-taken", None),
+            Ok(Request::Append(request)) => ("accept", Some(&request.vote)),
+            Ok(Request::Snapshot(vote, ..)) => ("catch-up-reply", Some(vote)),
+            Err(Response::Vote(_)) => ("promise", None),
+            Err(Response::Append(_)) => ("accepted", None),
+            Err(Response::Snapshot(_)) => ("snapshot-taken", None),
         };
         let ballot = vote.and_then(|vote| {
             let leader = vote.leader_id;
@@ -69,7 +69,7 @@ impl Message {
 #[derive(Default)]
 struct Calls {
     last: u64,
-    open: BTreeMap<u64, oneshot::Sender<Answer>>,
+    open: BTreeMap<u64, oneshot::Sender<Response>>,
     out: Vec<(Node, Message)>,
 }
 
@@ -77,7 +77,7 @@ struct Calls {
 pub struct Network(Rc<RefCell<Calls>>);
 
 impl Network {
-    /// No question of another boot has a number of this one's: its answer may still come.
+    /// Starts numbering at a random value, because responses to an earlier boot may still arrive.
     pub fn new([a, b, c, d, e, f, ..]: [u8; 32]) -> Self {
         Self(Rc::new(RefCell::new(Calls {
             last: u64::from_le_bytes([0, 0, a, b, c, d, e, f]) >> 1,
@@ -93,44 +93,44 @@ impl Network {
         self.0.borrow_mut().out.push((to, message));
     }
 
-    /// An answer has come, perhaps for nobody any more.
-    pub fn on_answer(&self, number: u64, answer: Answer) {
+    /// Passes a response to the task that waits for it, if there still is one.
+    pub fn on_response(&self, number: u64, answer: Response) {
         let open = self.0.borrow_mut().open.remove(&number);
         open.map(|open| open.send(answer));
     }
 }
 
-/// A way to a peer.
+/// The RPC client for one peer.
 pub struct Link(Network, Node);
 
 impl Link {
-    async fn ask(&self, question: Question) -> Result<Answer, NetworkError> {
+    async fn call(&self, rpc: Request) -> Result<Response, NetworkError> {
         let (sender, receiver) = oneshot::channel();
         {
             let calls = &mut *self.0.0.borrow_mut();
-            // Whom openraft has given up.
+            // Forget the RPCs that openraft has abandoned.
             calls.open.retain(|_, open| !open.is_closed());
             calls.last += 1;
             let number = calls.last;
             calls.open.insert(number, sender);
-            let what = Ok(question);
-            calls.out.push((self.1, Message { number, what }));
+            let body = Ok(rpc);
+            calls.out.push((self.1, Message { number, body }));
         }
         receiver.await.map_err(|gone| NetworkError::new(&gone))
     }
 }
 
-type Failed = RPCError<u64, EmptyNode, RaftError<u64>>;
+type RpcError = RPCError<u64, EmptyNode, RaftError<u64>>;
 
 impl RaftNetwork<Types> for Link {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, Failed> {
-        match self.ask(Question::Append(request)).await? {
-            Answer::Append(response) => Ok(response),
-            _ => unreachable!("an answer brings its question's number"),
+    ) -> Result<AppendEntriesResponse<u64>, RpcError> {
+        match self.call(Request::Append(request)).await? {
+            Response::Append(response) => Ok(response),
+            _ => unreachable!("a response has the type of its request"),
         }
     }
 
@@ -138,10 +138,10 @@ impl RaftNetwork<Types> for Link {
         &mut self,
         request: VoteRequest<u64>,
         _: RPCOption,
-    ) -> Result<VoteResponse<u64>, Failed> {
-        match self.ask(Question::Vote(request)).await? {
-            Answer::Vote(response) => Ok(response),
-            _ => unreachable!("an answer brings its question's number"),
+    ) -> Result<VoteResponse<u64>, RpcError> {
+        match self.call(Request::Vote(request)).await? {
+            Response::Vote(response) => Ok(response),
+            _ => unreachable!("a response has the type of its request"),
         }
     }
 
@@ -152,24 +152,24 @@ impl RaftNetwork<Types> for Link {
         cancel: impl Future<Output = ReplicationClosed> + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<u64>, StreamingError<Types, Fatal<u64>>> {
-        let question = Question::Snapshot(vote, snapshot.meta, *snapshot.snapshot);
-        // openraft asks nothing else of a peer meanwhile, and a datagram may be lost: HTTP would see to it.
-        let mut patience = option.hard_ttl() / 10;
-        let asked = async {
+        let rpc = Request::Snapshot(vote, snapshot.meta, *snapshot.snapshot);
+        // Retransmit, as TCP would: openraft sends this peer nothing else during the transfer.
+        let mut timeout = option.hard_ttl() / 10;
+        let attempts = async {
             loop {
-                if let Ok(answer) = Types::timeout(patience, self.ask(question.clone())).await {
+                if let Ok(answer) = Types::timeout(timeout, self.call(rpc.clone())).await {
                     return answer;
                 }
-                patience *= 2;
+                timeout *= 2;
             }
         };
-        let answer = Types::timeout(option.hard_ttl(), asked);
+        let answer = Types::timeout(option.hard_ttl(), attempts);
         match select(Box::pin(cancel), Box::pin(answer)).await {
             Either::Left((closed, _)) => Err(closed.into()),
-            Either::Right((Ok(Ok(Answer::Snapshot(response))), _)) => Ok(response),
+            Either::Right((Ok(Ok(Response::Snapshot(response))), _)) => Ok(response),
             Either::Right((Ok(Err(error)), _)) => Err(error.into()),
             Either::Right((Err(late), _)) => Err(NetworkError::new(&late).into()),
-            Either::Right((Ok(Ok(_)), _)) => unreachable!("an answer brings its question's number"),
+            Either::Right((Ok(Ok(_)), _)) => unreachable!("a response has its request's type"),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! openraft's runtime in a simulated replica: one thread, the simulator's clock, and random numbers
-//! out of the boot's entropy. What openraft spawns runs in a pool that stops when nobody can go on.
+//! A deterministic `AsyncRuntime` for one replica: a single thread, the simulated clock, and an RNG
+//! seeded from the boot's entropy. Spawned tasks run in a local pool until all are blocked.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,48 +17,49 @@ use openraft::async_runtime::TokioOneShotSender;
 use rand::rngs::StdRng;
 use rand::{RngCore, SeedableRng};
 
-/// What a replica's tasks have instead of a machine.
-pub struct World {
+/// The clock, timers, RNG and executor of one replica.
+pub struct Runtime {
     /// Nanoseconds since the boot.
     now: Cell<u64>,
-    /// Who sleeps, by the end of that and in the order of asking.
+    /// The sleeping tasks, keyed by wake-up time and then by order of registration.
     sleepers: RefCell<BTreeMap<(u64, u64), Waker>>,
-    slept: Cell<u64>,
-    dice: RefCell<StdRng>,
+    sleep_count: Cell<u64>,
+    rng: RefCell<StdRng>,
     spawner: LocalSpawner,
 }
 
 thread_local! {
-    /// That of the replica that runs: openraft's functions have no other way to it.
-    static HERE: RefCell<Option<Rc<World>>> = const { RefCell::new(None) };
+    /// The running replica's runtime. `AsyncRuntime` methods take no `self`, so this is global.
+    static CURRENT: RefCell<Option<Rc<Runtime>>> = const { RefCell::new(None) };
 }
 
-fn here() -> Rc<World> {
-    HERE.with_borrow(Clone::clone)
+fn current() -> Rc<Runtime> {
+    CURRENT
+        .with_borrow(Clone::clone)
         .expect("openraft runs within a replica")
 }
 
-impl World {
+impl Runtime {
     pub fn new(entropy: [u8; 32], spawner: LocalSpawner) -> Rc<Self> {
         Rc::new(Self {
             now: Cell::new(0),
             sleepers: RefCell::default(),
-            slept: Cell::new(0),
-            dice: RefCell::new(StdRng::from_seed(entropy)),
+            sleep_count: Cell::new(0),
+            rng: RefCell::new(StdRng::from_seed(entropy)),
             spawner,
         })
     }
 
-    /// All that openraft does is done in here.
-    pub fn within<T>(self: &Rc<Self>, what: impl FnOnce() -> T) -> T {
-        HERE.set(Some(Rc::clone(self)));
-        let result = what();
-        HERE.set(None);
+    /// Runs `action` with this runtime as the current one. Every call into openraft needs this.
+    pub fn within<T>(self: &Rc<Self>, action: impl FnOnce() -> T) -> T {
+        CURRENT.set(Some(Rc::clone(self)));
+        let result = action();
+        CURRENT.set(None);
         result
     }
 
-    /// It is so late now.
-    pub fn pass(&self, now: u64) {
+    /// Advances the clock to `now`, in nanoseconds since the boot, and wakes the expired sleepers.
+    pub fn advance_to(&self, now: u64) {
         self.now.set(now);
         let mut sleepers = self.sleepers.borrow_mut();
         while let Some(due) = sleepers.first_entry().filter(|first| first.key().0 <= now) {
@@ -67,70 +68,73 @@ impl World {
     }
 }
 
-/// The time since an hour before the boot: openraft looks back.
+/// An instant, counted from one hour before the boot because openraft subtracts from instants.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub struct Moment(Duration);
+pub struct SimInstant(Duration);
 
-const BEFORE: Duration = Duration::from_secs(3_600);
+const BOOT_OFFSET: Duration = Duration::from_secs(3_600);
 
-impl openraft::Instant for Moment {
+impl openraft::Instant for SimInstant {
     fn now() -> Self {
-        Self(BEFORE + Duration::from_nanos(here().now.get()))
+        Self(BOOT_OFFSET + Duration::from_nanos(current().now.get()))
     }
 }
 
-impl Add<Duration> for Moment {
+impl Add<Duration> for SimInstant {
     type Output = Self;
     fn add(self, time: Duration) -> Self {
         Self(self.0 + time)
     }
 }
 
-impl AddAssign<Duration> for Moment {
+impl AddAssign<Duration> for SimInstant {
     fn add_assign(&mut self, time: Duration) {
         self.0 += time;
     }
 }
 
-impl Sub<Duration> for Moment {
+impl Sub<Duration> for SimInstant {
     type Output = Self;
     fn sub(self, time: Duration) -> Self {
         Self(self.0 - time)
     }
 }
 
-impl SubAssign<Duration> for Moment {
+impl SubAssign<Duration> for SimInstant {
     fn sub_assign(&mut self, time: Duration) {
         self.0 -= time;
     }
 }
 
-impl Sub for Moment {
+impl Sub for SimInstant {
     type Output = Duration;
     fn sub(self, other: Self) -> Duration {
         self.0.saturating_sub(other.0)
     }
 }
 
-/// Ends at a moment.
-pub struct Sleep(Moment);
+/// A future that completes at the given instant.
+pub struct Sleep(SimInstant);
 
 impl Future for Sleep {
     type Output = ();
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
-        let (world, until) = (here(), self.0.0.saturating_sub(BEFORE).as_nanos() as u64);
-        if until <= world.now.get() {
+        let (runtime, until) = (
+            current(),
+            self.0.0.saturating_sub(BOOT_OFFSET).as_nanos() as u64,
+        );
+        if until <= runtime.now.get() {
             return Poll::Ready(());
         }
-        world.slept.set(world.slept.get() + 1);
-        let place = (until, world.slept.get());
+        runtime.sleep_count.set(runtime.sleep_count.get() + 1);
+        let key = (until, runtime.sleep_count.get());
         let waker = context.waker().clone();
-        world.sleepers.borrow_mut().insert(place, waker);
+        runtime.sleepers.borrow_mut().insert(key, waker);
         Poll::Pending
     }
 }
 
-/// Another future, or the end of its time.
+/// A future with a deadline.
 pub struct Timeout<F>(Pin<Box<F>>, Sleep);
 
 impl<F: Future> Future for Timeout<F> {
@@ -144,21 +148,21 @@ impl<F: Future> Future for Timeout<F> {
     }
 }
 
-/// The boot's dice.
-pub struct Dice;
+/// A handle to the current replica's seeded RNG.
+pub struct SeededRng;
 
-impl RngCore for Dice {
+impl RngCore for SeededRng {
     fn next_u32(&mut self) -> u32 {
-        here().dice.borrow_mut().next_u32()
+        current().rng.borrow_mut().next_u32()
     }
     fn next_u64(&mut self) -> u64 {
-        here().dice.borrow_mut().next_u64()
+        current().rng.borrow_mut().next_u64()
     }
     fn fill_bytes(&mut self, bytes: &mut [u8]) {
-        here().dice.borrow_mut().fill_bytes(bytes);
+        current().rng.borrow_mut().fill_bytes(bytes);
     }
     fn try_fill_bytes(&mut self, bytes: &mut [u8]) -> Result<(), rand::Error> {
-        here().dice.borrow_mut().try_fill_bytes(bytes)
+        current().rng.borrow_mut().try_fill_bytes(bytes)
     }
 }
 
@@ -169,28 +173,28 @@ impl AsyncRuntime for Simulated {
     type JoinError = oneshot::Canceled;
     type JoinHandle<T: 'static> = oneshot::Receiver<T>;
     type Sleep = Sleep;
-    type Instant = Moment;
+    type Instant = SimInstant;
     type TimeoutError = oneshot::Canceled;
     type Timeout<R, T: Future<Output = R>> = Timeout<T>;
-    type ThreadLocalRng = Dice;
+    type ThreadLocalRng = SeededRng;
     type OneshotSender<T> = TokioOneShotSender<T>;
     type OneshotReceiverError = tokio::sync::oneshot::error::RecvError;
     type OneshotReceiver<T> = tokio::sync::oneshot::Receiver<T>;
 
     fn spawn<T: Future<Output: 'static> + 'static>(future: T) -> oneshot::Receiver<T::Output> {
-        let (over, handle) = oneshot::channel();
-        // Nobody has to wait for it.
-        let task = async move { drop(over.send(future.await)) };
-        let spawned = here().spawner.spawn_local(task);
+        let (sender, handle) = oneshot::channel();
+        // The join handle may have been dropped.
+        let task = async move { drop(sender.send(future.await)) };
+        let spawned = current().spawner.spawn_local(task);
         spawned.expect("the pool lives as long as its tasks");
         handle
     }
 
     fn sleep(time: Duration) -> Sleep {
-        Self::sleep_until(<Moment as openraft::Instant>::now() + time)
+        Self::sleep_until(<SimInstant as openraft::Instant>::now() + time)
     }
 
-    fn sleep_until(end: Moment) -> Sleep {
+    fn sleep_until(end: SimInstant) -> Sleep {
         Sleep(end)
     }
 
@@ -198,17 +202,17 @@ impl AsyncRuntime for Simulated {
         Timeout(Box::pin(future), Self::sleep(time))
     }
 
-    fn timeout_at<R, F: Future<Output = R>>(end: Moment, future: F) -> Timeout<F> {
+    fn timeout_at<R, F: Future<Output = R>>(end: SimInstant, future: F) -> Timeout<F> {
         Timeout(Box::pin(future), Sleep(end))
     }
 
-    /// A panic ends the run.
+    /// Always false, because a panic in a task ends the whole run.
     fn is_panic(_: &oneshot::Canceled) -> bool {
         false
     }
 
-    fn thread_rng() -> Dice {
-        Dice
+    fn thread_rng() -> SeededRng {
+        SeededRng
     }
 
     fn oneshot<T>() -> (TokioOneShotSender<T>, tokio::sync::oneshot::Receiver<T>) {

@@ -1,5 +1,5 @@
-//! What openraft stores, and the state machine as it sees it. Both are in memory. What has to be
-//! durable waits for the disk; what is applied waits for the replica, which has the machine.
+//! openraft's log storage and state machine, both held in memory. Writes complete when the kit has
+//! made them durable. State machine calls are queued for the kit, which owns the `Machine`.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -14,8 +14,8 @@ use openraft::{
 };
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
-use synod_sim::prelude::*;
 use synod_sim::adapter::kit::host::Outcome;
+use synod_sim::prelude::*;
 use tokio::sync::oneshot;
 
 use crate::runtime::Simulated;
@@ -23,91 +23,91 @@ use crate::runtime::Simulated;
 openraft::declare_raft_types!(
     pub Types:
         D = ByteBuf,
-        R = Told,
+        R = Applied,
         Node = EmptyNode,
         SnapshotData = ByteBuf,
         AsyncRuntime = Simulated,
 );
 
-/// What `client_write` returns of a command. It never leaves the replica.
+/// The result of a command, as `client_write` returns it. It is never sent to a peer.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Told {
+pub struct Applied {
     #[serde(skip)]
     pub outcome: Option<Outcome>,
 }
 
 type Meta = SnapshotMeta<u64, EmptyNode>;
-type Done<T> = Result<T, StorageError<u64>>;
+type StorageResult<T> = Result<T, StorageError<u64>>;
 
-/// What is stored beside the log and the snapshot.
+/// The persistent state other than the log and the snapshot.
 #[derive(Default, Serialize, Deserialize)]
-struct Facts {
+struct Metadata {
     vote: Option<Vote<u64>>,
     committed: Option<LogId<u64>>,
     purged: Option<LogId<u64>>,
 }
 
-/// Who is told when it is on the disk.
+/// A caller to notify when its write is durable.
 enum Waiting {
     Appended(LogFlushed<Types>),
     Saved(oneshot::Sender<()>),
 }
 
-/// What the machine is to do, in order.
-pub enum Wish {
-    /// Entries with their indexes, each a command or nothing; and say what comes of them.
-    Apply(Vec<(u64, ByteBuf)>, oneshot::Sender<Vec<Told>>),
-    /// Go on from this state, which the log below the index makes.
+/// A request to the kit's state machine. Requests are served in order.
+pub enum MachineOp {
+    /// Applies these entries, each with its index, and returns the results. A no-op is empty.
+    Apply(Vec<(u64, ByteBuf)>, oneshot::Sender<Vec<Applied>>),
+    /// Replaces the state with a snapshot that covers all entries below the index.
     Restore(u64, ByteBuf),
-    /// Say what the state is.
-    Tell(oneshot::Sender<Vec<u8>>),
+    /// Returns the serialised state.
+    Serialize(oneshot::Sender<Vec<u8>>),
 }
 
-/// What stores do that others do not.
+/// Behaviours in which real stores differ.
 #[derive(Clone, Copy, Default)]
-pub struct Ways {
-    /// What is committed is not stored, which is optional.
+pub struct StoreOptions {
+    /// The optional `save_committed` does nothing.
     pub forgets_committed: bool,
-    /// A snapshot is kept even if there is a newer one.
+    /// A snapshot replaces the current one even if it is older.
     pub keeps_any_snapshot: bool,
-    /// A snapshot that is installed is stored apart from the log, and after what is purged of that.
+    /// An installed snapshot is a separate write, which follows the purge of the log.
     pub installs_apart: bool,
 }
 
 #[derive(Default)]
 struct Disk {
-    ways: Ways,
-    facts: Facts,
+    options: StoreOptions,
+    metadata: Metadata,
     log: MemoryLog<Entry<Types>>,
     waiting: Vec<Waiting>,
     storing: Vec<Waiting>,
     applied: Option<LogId<u64>>,
     membership: StoredMembership<u64, EmptyNode>,
-    wishes: Vec<Wish>,
+    machine_ops: Vec<MachineOp>,
 }
 
-/// The storage, with openraft's hands on it and the replica's.
+/// A handle to the storage, which openraft and the adapter share.
 #[derive(Clone, Default)]
 pub struct Store(Rc<RefCell<Disk>>);
 
 impl Store {
-    /// As `Raft::initialize` leaves a pristine log.
+    /// Returns the stored form of a new log, as `Raft::initialize` would leave it.
     pub fn format(members: BTreeSet<u64>) -> Vec<u8> {
         let store = Self::default();
         let payload = EntryPayload::Membership(Membership::new(vec![members], ()));
         let log_id = LogId::default();
         let first = Entry { log_id, payload };
         store.0.borrow_mut().log.put(0, [first]);
-        store.take(true).expect("it has an entry")
+        store.take(true).expect("the log has an entry")
     }
 
-    pub fn read(stored: &[u8], ways: Ways) -> Self {
-        let entry = |bytes: &[u8]| bincode::deserialize(bytes).expect("it is intact");
-        let (log, facts) = MemoryLog::read(stored, entry).expect("it is intact");
-        let facts = bincode::deserialize(&facts).expect("it is intact");
+    pub fn read(stored: &[u8], options: StoreOptions) -> Self {
+        let entry = |bytes: &[u8]| bincode::deserialize(bytes).expect("an intact entry");
+        let (log, metadata) = MemoryLog::read(stored, entry).expect("an intact log");
+        let metadata = bincode::deserialize(&metadata).expect("intact metadata");
         let mut disk = Disk {
-            ways,
-            facts,
+            options,
+            metadata,
             log,
             ..Disk::default()
         };
@@ -117,54 +117,54 @@ impl Store {
         Self(Rc::new(RefCell::new(disk)))
     }
 
-    /// The last snapshot: the state that the log below an index makes.
+    /// Returns the index after the latest snapshot's last entry, and the snapshot's state.
     pub fn snapshot(&self) -> Option<(u64, ByteBuf)> {
         let (meta, state) = self.0.borrow().snapshot()?;
         Some((meta.last_log_id?.index + 1, state))
     }
 
-    /// What is new since the last time, or everything; none when nothing is new.
+    /// Returns the changes since the last call (all state if `whole`), or `None` if there are none.
     pub fn take(&self, whole: bool) -> Option<Vec<u8>> {
         let disk = &mut *self.0.borrow_mut();
-        let bytes = |entry: &Entry<Types>| bincode::serialize(entry).expect("memory takes all");
-        let facts = || bincode::serialize(&disk.facts).expect("memory takes all");
-        let taken = disk.log.take(whole, facts, bytes)?;
+        let bytes = |entry: &Entry<Types>| bincode::serialize(entry).expect("serialisable");
+        let metadata = || bincode::serialize(&disk.metadata).expect("serialisable");
+        let taken = disk.log.take(whole, metadata, bytes)?;
         disk.storing = std::mem::take(&mut disk.waiting);
         Some(taken)
     }
 
-    /// What was taken last is on the disk.
+    /// Notifies the callers that wait for the bytes from the last [`Store::take`], now durable.
     pub fn on_stored(&self) {
         let stored = std::mem::take(&mut self.0.borrow_mut().storing);
         for waiting in stored {
             match waiting {
                 Waiting::Appended(callback) => callback.log_io_completed(Ok(())),
-                // Who asked may be gone.
+                // The waiting task may have ended.
                 Waiting::Saved(waiting) => drop(waiting.send(())),
             }
         }
     }
 
-    pub fn wishes(&self) -> Vec<Wish> {
-        std::mem::take(&mut self.0.borrow_mut().wishes)
+    pub fn machine_ops(&self) -> Vec<MachineOp> {
+        std::mem::take(&mut self.0.borrow_mut().machine_ops)
     }
 
-    /// Until all that is new by now is on the disk.
-    async fn stored(&self) -> Done<()> {
+    /// Waits until all changes so far are durable.
+    async fn stored(&self) -> StorageResult<()> {
         self.0.borrow_mut().log.touch();
         let (sender, receiver) = oneshot::channel();
         self.0.borrow_mut().waiting.push(Waiting::Saved(sender));
-        receiver.await.expect("a replica whose disk fails ends");
+        receiver.await.expect("a disk error halts the replica");
         Ok(())
     }
 
-    /// Keeps a snapshot, if it is newer than the last: one that was being built when another was
-    /// installed is not.
-    async fn keep(&self, meta: &Meta, state: &ByteBuf) -> Done<()> {
+    /// Stores a snapshot if it is newer than the current one. It may be older if another snapshot
+    /// was installed while it was being built.
+    async fn keep(&self, meta: &Meta, state: &ByteBuf) -> StorageResult<()> {
         let last = self.0.borrow().snapshot().map(|(last, _)| last.last_log_id);
         let is_newer = last.is_none_or(|last| last < meta.last_log_id);
-        if is_newer || self.0.borrow().ways.keeps_any_snapshot {
-            let bytes = bincode::serialize(&(meta, state)).expect("memory takes all");
+        if is_newer || self.0.borrow().options.keeps_any_snapshot {
+            let bytes = bincode::serialize(&(meta, state)).expect("serialisable");
             self.0.borrow_mut().log.set_snapshot(bytes);
         }
         self.stored().await
@@ -173,7 +173,7 @@ impl Store {
 
 impl Disk {
     fn snapshot(&self) -> Option<(Meta, ByteBuf)> {
-        // Before the first one there are no bytes.
+        // The bytes are empty until the first snapshot.
         bincode::deserialize(self.log.snapshot()).ok()
     }
 
@@ -188,7 +188,7 @@ impl RaftLogReader<Types> for Store {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug>(
         &mut self,
         range: R,
-    ) -> Done<Vec<Entry<Types>>> {
+    ) -> StorageResult<Vec<Entry<Types>>> {
         let log = &self.0.borrow().log;
         let from = match range.start_bound() {
             Bound::Included(from) => *from,
@@ -208,11 +208,11 @@ impl RaftLogReader<Types> for Store {
 impl RaftLogStorage<Types> for Store {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Done<LogState<Types>> {
+    async fn get_log_state(&mut self) -> StorageResult<LogState<Types>> {
         let disk = self.0.borrow();
         Ok(LogState {
-            last_purged_log_id: disk.facts.purged,
-            last_log_id: disk.last().or(disk.facts.purged),
+            last_purged_log_id: disk.metadata.purged,
+            last_log_id: disk.last().or(disk.metadata.purged),
         })
     }
 
@@ -220,32 +220,32 @@ impl RaftLogStorage<Types> for Store {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote<u64>) -> Done<()> {
-        self.0.borrow_mut().facts.vote = Some(*vote);
+    async fn save_vote(&mut self, vote: &Vote<u64>) -> StorageResult<()> {
+        self.0.borrow_mut().metadata.vote = Some(*vote);
         self.stored().await
     }
 
-    async fn read_vote(&mut self) -> Done<Option<Vote<u64>>> {
-        Ok(self.0.borrow().facts.vote)
+    async fn read_vote(&mut self) -> StorageResult<Option<Vote<u64>>> {
+        Ok(self.0.borrow().metadata.vote)
     }
 
-    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> Done<()> {
-        if self.0.borrow().ways.forgets_committed {
+    async fn save_committed(&mut self, committed: Option<LogId<u64>>) -> StorageResult<()> {
+        if self.0.borrow().options.forgets_committed {
             return Ok(());
         }
-        self.0.borrow_mut().facts.committed = committed;
+        self.0.borrow_mut().metadata.committed = committed;
         self.stored().await
     }
 
-    async fn read_committed(&mut self) -> Done<Option<LogId<u64>>> {
-        Ok(self.0.borrow().facts.committed)
+    async fn read_committed(&mut self) -> StorageResult<Option<LogId<u64>>> {
+        Ok(self.0.borrow().metadata.committed)
     }
 
     async fn append<I: IntoIterator<Item = Entry<Types>>>(
         &mut self,
         entries: I,
         callback: LogFlushed<Types>,
-    ) -> Done<()> {
+    ) -> StorageResult<()> {
         let mut disk = self.0.borrow_mut();
         let mut entries = entries.into_iter().peekable();
         let from = entries
@@ -256,14 +256,14 @@ impl RaftLogStorage<Types> for Store {
         Ok(())
     }
 
-    async fn truncate(&mut self, since: LogId<u64>) -> Done<()> {
+    async fn truncate(&mut self, since: LogId<u64>) -> StorageResult<()> {
         self.0.borrow_mut().log.put(since.index, []);
         Ok(())
     }
 
-    async fn purge(&mut self, last: LogId<u64>) -> Done<()> {
+    async fn purge(&mut self, last: LogId<u64>) -> StorageResult<()> {
         let mut disk = self.0.borrow_mut();
-        disk.facts.purged = Some(last);
+        disk.metadata.purged = Some(last);
         disk.log.drop_below(last.index + 1);
         Ok(())
     }
@@ -274,13 +274,16 @@ impl RaftStateMachine<Types> for Store {
 
     async fn applied_state(
         &mut self,
-    ) -> Done<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
+    ) -> StorageResult<(Option<LogId<u64>>, StoredMembership<u64, EmptyNode>)> {
         let disk = self.0.borrow();
         Ok((disk.applied, disk.membership.clone()))
     }
 
-    async fn apply<I: IntoIterator<Item = Entry<Types>>>(&mut self, entries: I) -> Done<Vec<Told>> {
-        let (sender, told) = oneshot::channel();
+    async fn apply<I: IntoIterator<Item = Entry<Types>>>(
+        &mut self,
+        entries: I,
+    ) -> StorageResult<Vec<Applied>> {
+        let (sender, results) = oneshot::channel();
         let mut commands = Vec::new();
         for entry in entries {
             let disk = &mut *self.0.borrow_mut();
@@ -295,15 +298,15 @@ impl RaftStateMachine<Types> for Store {
             disk.applied = Some(entry.log_id);
             commands.push((entry.log_id.index, command));
         }
-        let wish = Wish::Apply(commands, sender);
-        self.0.borrow_mut().wishes.push(wish);
-        Ok(told.await.expect("the machine tells"))
+        let op = MachineOp::Apply(commands, sender);
+        self.0.borrow_mut().machine_ops.push(op);
+        Ok(results.await.expect("the state machine replies"))
     }
 
     async fn get_snapshot_builder(&mut self) -> Builder {
         let (sender, state) = oneshot::channel();
         let mut disk = self.0.borrow_mut();
-        disk.wishes.push(Wish::Tell(sender));
+        disk.machine_ops.push(MachineOp::Serialize(sender));
         let meta = Meta {
             last_log_id: disk.applied,
             last_membership: disk.membership.clone(),
@@ -313,12 +316,12 @@ impl RaftStateMachine<Types> for Store {
         Builder(store, meta, Some(state))
     }
 
-    async fn begin_receiving_snapshot(&mut self) -> Done<Box<ByteBuf>> {
+    async fn begin_receiving_snapshot(&mut self) -> StorageResult<Box<ByteBuf>> {
         Ok(Box::default())
     }
 
-    async fn install_snapshot(&mut self, meta: &Meta, snapshot: Box<ByteBuf>) -> Done<()> {
-        let is_apart = self.0.borrow().ways.installs_apart;
+    async fn install_snapshot(&mut self, meta: &Meta, snapshot: Box<ByteBuf>) -> StorageResult<()> {
+        let is_apart = self.0.borrow().options.installs_apart;
         if is_apart {
             self.stored().await?;
         }
@@ -327,11 +330,11 @@ impl RaftStateMachine<Types> for Store {
         disk.applied = meta.last_log_id;
         disk.membership = meta.last_membership.clone();
         let below = meta.last_log_id.map_or(0, |last| last.index + 1);
-        disk.wishes.push(Wish::Restore(below, *snapshot));
+        disk.machine_ops.push(MachineOp::Restore(below, *snapshot));
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Done<Option<Snapshot<Types>>> {
+    async fn get_current_snapshot(&mut self) -> StorageResult<Option<Snapshot<Types>>> {
         let found = self.0.borrow().snapshot();
         Ok(found.map(|(meta, state)| Snapshot {
             meta,
@@ -340,13 +343,13 @@ impl RaftStateMachine<Types> for Store {
     }
 }
 
-/// A snapshot of the moment at which it was asked for.
+/// Builds a snapshot of the state at the time of `get_snapshot_builder`.
 pub struct Builder(Store, Meta, Option<oneshot::Receiver<Vec<u8>>>);
 
 impl RaftSnapshotBuilder<Types> for Builder {
-    async fn build_snapshot(&mut self) -> Done<Snapshot<Types>> {
-        let state = self.2.take().expect("it is built once");
-        let state = ByteBuf::from(state.await.expect("the machine tells"));
+    async fn build_snapshot(&mut self) -> StorageResult<Snapshot<Types>> {
+        let state = self.2.take().expect("a builder is used once");
+        let state = ByteBuf::from(state.await.expect("the state machine replies"));
         self.0.keep(&self.1, &state).await?;
         Ok(Snapshot {
             meta: self.1.clone(),

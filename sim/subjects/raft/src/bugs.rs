@@ -1,4 +1,4 @@
-//! What can go wrong around raft, to be planted, beside what can around every service.
+//! The injectable bugs of an application that uses `raft`. The kit adds its own generic bugs.
 
 use synod_sim::prelude::Card;
 
@@ -13,30 +13,31 @@ pub const BUGS: [Card; 5] = [
 pub const LEASE_READS: Card = Card::of_application(
     "lease-reads",
     "stale-read",
-    "A leader answers reads by its lease. Cut off, it keeps that for up to two election timeouts.",
-    "what the documentation of `ReadOnlyOption` warns of",
+    "The leader serves reads from its lease, which outlasts a partition by up to two election \
+     timeouts.",
+    "the warning in the documentation of `ReadOnlyOption`",
 );
 pub const TICKS_WHILE_SAVING: Card = Card::of_application(
     "ticks-while-saving",
     "panic",
-    "Raft ticks while it waits for the disk: it may campaign before a snapshot is saved.",
+    "A replica ticks while it waits for its disk, so it may campaign before a snapshot is durable.",
     "reports/findings/raft-campaign-during-snapshot.md",
 );
 pub const FIRST_VOTERS_AGAIN: Card = Card::of_application(
     "first-voters-again",
     "split-brain",
-    "Snapshots name the voters that the cluster began with (`subject.voters=changing`).",
-    "an application that does not keep what `apply_conf_change` returns",
+    "Snapshots record the initial voters instead of the current ones (`subject.voters=changing`).",
+    "an application that does not store the result of `apply_conf_change`",
 );
 pub const SOLE_VOTER_SENDS_AT_ONCE: Card = Card::of_application(
     "sole-voter-sends-at-once",
     "divergence",
-    "A leader that is the only voter sends `messages` before its term is stored, as raft allows.",
+    "A leader that is the only voter sends `messages` before its term is durable, as raft allows.",
     "reports/findings/raft-sole-voter.md",
 );
 pub const DEMOTED_LEADER_READS: Card = Card::of_application(
     "demoted-leader-reads",
     "stale-read",
-    "A leader that has left the votes to one other replica goes on leading, as raft lets it.",
+    "A leader that was demoted to a learner, leaving one voter, keeps leading, as raft allows.",
     "reports/findings/raft-demoted-leader-reads.md",
 );

@@ -1,7 +1,7 @@
-//! Raft as a replicated log: `Ready` on one side, the service on the other.
+//! `RawNode` as a [`ReplicatedLog`].
 //!
-//! Raft's asynchronous interface is used: it goes on while the disk works. Each `Ready` has a
-//! number, and what is stored covers all up to the latest when that begins.
+//! The adapter uses the asynchronous `Ready` interface, so raft keeps running during a disk write.
+//! Each `Ready` has a number, and a write covers every `Ready` taken before the write began.
 
 use protobuf::Message as _;
 use raft::ReadOnlyOption::{LeaseBased, Safe};
@@ -12,13 +12,13 @@ use synod_sim::prelude::Leaves::{AtOnce, WhenStored};
 use synod_sim::prelude::*;
 
 use crate::bugs::*;
-use crate::store::{Store, packed, parsed};
+use crate::store::{Store, decode, encode};
 
 const IDS: Ids = Ids { apart: 10 };
 
-/// By raft's number of the type. Where the library of scenarios has a name for what a message does,
-/// it is called so: an append is an `accept`, a request for a vote a `prepare`, one before the vote a
-/// `canvass`, a snapshot a `catch-up-reply`.
+/// The message kinds, indexed by `MessageType`. They use the scenario library's names where
+/// possible, so that its faults match: an append is `accept`, a vote request `prepare`, a pre-vote
+/// `canvass`, and a snapshot `catch-up-reply`.
 #[rustfmt::skip]
 const KINDS: [&str; 19] = [
     "hup", "beat", "propose", "accept", "accepted", "prepare", "promise", "catch-up-reply",
@@ -29,25 +29,25 @@ const KINDS: [&str; 19] = [
 pub struct Raft {
     raft: RawNode<Store>,
     start: Start,
-    /// By number, a `Ready`: the latest, and the latest of what the disk is storing.
+    /// The numbers of the latest `Ready`, and of the latest one that the write in flight covers.
     latest: u64,
     storing: Option<u64>,
-    /// To whom a snapshot is under way, and after how many ticks it counts as lost.
+    /// The snapshots in flight, as (receiver, ticks left until the snapshot counts as lost).
     snapshots: Vec<(u64, u64)>,
-    /// An operator wants it to lead, and no leader was asked yet.
-    would_lead: bool,
+    /// Whether a `campaign` fault is waiting to request a leadership transfer.
+    wants_to_lead: bool,
 }
 
 fn restore(snapshot: &Snapshot, host: &mut Host) {
     if !snapshot.is_empty() {
-        let machine = Machine::read(&snapshot.data).expect("it is intact");
+        let machine = Machine::read(&snapshot.data).expect("the snapshot is intact");
         host.restore(snapshot.get_metadata().index, machine);
     }
 }
 
 impl Raft {
-    /// Who else may do it, when this replica does not lead.
-    fn elsewhere(&self) -> Option<Refusal> {
+    /// Returns a redirect to the leader, if known, or `None` if this replica is the leader.
+    fn redirect(&self) -> Option<Refusal> {
         let leads = self.raft.raft.state == StateRole::Leader;
         (!leads).then(|| Refusal::Retry(IDS.node(self.raft.raft.leader_id)))
     }
@@ -55,15 +55,15 @@ impl Raft {
     fn on_ready(&mut self, host: &mut Host) {
         let mut ready = self.raft.ready();
         self.latest = ready.number();
-        // Who votes alone leads before its term is stored (reports/findings/raft-sole-voter.md).
+        // A sole voter leads before its term is durable (reports/findings/raft-sole-voter.md).
         let waits = self.raft.raft.prs().is_singleton() && !host.plants(&SOLE_VOTER_SENDS_AT_ONCE);
-        let leaves = if waits { WhenStored } else { AtOnce };
-        self.send(ready.take_messages(), leaves, host);
+        let policy = if waits { WhenStored } else { AtOnce };
+        self.send(ready.take_messages(), policy, host);
         restore(ready.snapshot(), host);
         self.raft.mut_store().append(&ready);
         self.send(ready.take_persisted_messages(), WhenStored, host);
         for state in ready.take_read_states() {
-            let number = state.request_ctx.try_into().expect("it is as it was asked");
+            let number = state.request_ctx.try_into().expect("an 8-byte read id");
             host.may_read(u64::from_le_bytes(number), state.index, AtOnce);
         }
         host.decided(self.raft.raft.raft_log.committed);
@@ -71,8 +71,11 @@ impl Raft {
             assert!(entry.index == host.applied() + 1, "not the next entry");
             host.apply(&entry.data, AtOnce);
             if entry.entry_type == EntryType::EntryConfChangeV2 {
-                let change: ConfChangeV2 = parsed(&entry.data);
-                let voters = self.raft.apply_conf_change(&change).expect("it is valid");
+                let change: ConfChangeV2 = decode(&entry.data);
+                let voters = self
+                    .raft
+                    .apply_conf_change(&change)
+                    .expect("a valid change");
                 host.note(format!("{voters:?}"));
                 if !host.plants(&FIRST_VOTERS_AGAIN) {
                     self.raft.mut_store().voters = voters;
@@ -81,7 +84,7 @@ impl Raft {
         }
         self.raft.mut_store().compact(host);
         self.raft.advance_append_async(ready);
-        // It would take the only voter for itself (reports/findings/raft-demoted-leader-reads.md).
+        // Avoids stale reads (reports/findings/raft-demoted-leader-reads.md).
         let raft = &mut self.raft.raft;
         let is_demoted = raft.state == StateRole::Leader && !raft.promotable();
         if is_demoted && raft.prs().is_singleton() && !host.plants(&DEMOTED_LEADER_READS) {
@@ -89,16 +92,16 @@ impl Raft {
         }
     }
 
-    fn send(&mut self, messages: Vec<Message>, leaves: Leaves, host: &mut Host) {
+    fn send(&mut self, messages: Vec<Message>, policy: Leaves, host: &mut Host) {
         for message in messages {
             if message.get_msg_type() == MessageType::MsgSnapshot {
                 self.snapshots.push((message.to, self.start.timeouts.1));
             }
-            let to = IDS.node(message.to).expect("raft answers those who asked");
+            let to = IDS.node(message.to).expect("the receiver is a replica");
             let kind = KINDS[message.get_msg_type() as usize];
-            let is_own = ["accept", "heartbeat", "catch-up-reply", "prepare"].contains(&kind);
-            let ballot = is_own.then_some((message.term, self.start.node));
-            host.send(to, Label { kind, ballot }, &packed(&message), leaves);
+            let has_ballot = ["accept", "heartbeat", "catch-up-reply", "prepare"].contains(&kind);
+            let ballot = has_ballot.then_some((message.term, self.start.node));
+            host.send(to, Label { kind, ballot }, &encode(&message), policy);
         }
     }
 }
@@ -130,25 +133,25 @@ impl ReplicatedLog for Raft {
         };
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         Self {
-            raft: RawNode::new(&config, store, &logger).expect("the settings are right"),
+            raft: RawNode::new(&config, store, &logger).expect("the configuration is valid"),
             start: start.clone(),
             latest: 0,
             storing: None,
             snapshots: Vec::new(),
-            would_lead: false,
+            wants_to_lead: false,
         }
     }
 
     fn tick(&mut self, host: &mut Host) {
-        // As in a loop that blocks while it stores, no time passes for who waits for its own disk. A
-        // candidate would begin again before its question could leave, and raft 0.7.0 panics when
-        // it campaigns while a snapshot is stored
+        // A non-leader gets no ticks while it waits for its disk, as in a loop that blocks on
+        // writes. Otherwise a candidate would restart its election before its vote requests are
+        // sent, and raft 0.7.0 panics if it campaigns while a snapshot is being persisted
         // (reports/findings/raft-campaign-during-snapshot.md).
-        let waits = self.storing.is_some() && self.elsewhere().is_some();
+        let waits = self.storing.is_some() && self.redirect().is_some();
         if !waits || host.plants(&TICKS_WHILE_SAVING) {
             self.raft.tick();
         }
-        // No datagram says whether it came: a snapshot that nobody has acknowledged is sent again.
+        // Datagrams have no delivery report, so a snapshot counts as failed after a timeout.
         for (_, left) in &mut self.snapshots {
             *left -= 1;
         }
@@ -157,7 +160,7 @@ impl ReplicatedLog for Raft {
         }
     }
 
-    /// Raft refuses what it does not expect, and says nothing: that is no fault.
+    /// Ignores errors from `step`, which only mean that raft rejected an unexpected message.
     fn on_message(&mut self, _: Node, bytes: &[u8]) {
         if let Ok(message) = Message::parse_from_bytes(bytes) {
             let _ = self.raft.step(message);
@@ -165,40 +168,41 @@ impl ReplicatedLog for Raft {
     }
 
     fn on_campaign(&mut self, host: &mut Host) {
-        self.would_lead = true;
+        self.wants_to_lead = true;
         if self.raft.raft.leader_id == 0 {
             host.note("it will ask the next leader to hand over".to_owned());
         }
     }
 
-    /// One difference is a simple change; more go through a joint configuration, which raft leaves by itself.
+    /// Changing several voters uses a joint configuration, which raft leaves automatically.
     fn on_voters(&mut self, voters: &[Node]) {
         let mut change = ConfChangeV2::default();
         for id in IDS.all(&self.start.setup) {
             let votes = voters.iter().any(|voter| IDS.of(*voter) == id);
             if votes != self.raft.raft.prs().conf().voters().contains(id) {
-                let one = change.changes.push_default();
-                (one.node_id, one.change_type) = (id, if votes { AddNode } else { AddLearnerNode });
+                let single = change.changes.push_default();
+                (single.node_id, single.change_type) =
+                    (id, if votes { AddNode } else { AddLearnerNode });
             }
         }
-        if self.elsewhere().is_none() {
+        if self.redirect().is_none() {
             let _ = self.raft.propose_conf_change(Vec::new(), change);
         }
     }
 
-    /// Never forwarded: a datagram may come twice.
+    /// Never forwards a proposal to the leader, because the network could duplicate it.
     fn propose(&mut self, command: Vec<u8>) -> Result<(), Refusal> {
-        self.elsewhere().map_or(Ok(()), Err)?;
+        self.redirect().map_or(Ok(()), Err)?;
         let taken = self.raft.propose(Vec::new(), command);
         taken.map_err(|_| Refusal::Retry(None))
     }
 
-    /// At any replica: raft asks the leader for the index.
+    /// Works on any replica: a follower asks the leader for the read index.
     fn on_read(&mut self, read: u64, host: &mut Host) -> Option<Result<(), Refusal>> {
         let raft = &self.raft.raft;
-        // A new leader gives no index until an entry of its term is committed.
-        let is_deaf = raft.state == StateRole::Leader && !raft.commit_to_current_term();
-        if raft.leader_id == 0 || is_deaf {
+        // A new leader drops read requests until it has committed an entry of its term.
+        let drops_reads = raft.state == StateRole::Leader && !raft.commit_to_current_term();
+        if raft.leader_id == 0 || drops_reads {
             return Some(Err(Refusal::Retry(None)));
         }
         host.plants(&LEASE_READS);
@@ -207,8 +211,8 @@ impl ReplicatedLog for Raft {
     }
 
     fn settle(&mut self, host: &mut Host) {
-        // A candidate that nobody needs is refused, so the leader is asked to hand over, once one is known.
-        if self.raft.raft.leader_id != 0 && std::mem::take(&mut self.would_lead) {
+        // Peers reject a candidate while they have a leader, so request a transfer instead.
+        if self.raft.raft.leader_id != 0 && std::mem::take(&mut self.wants_to_lead) {
             self.raft.transfer_leader(self.raft.raft.id);
         }
         while self.raft.has_ready() {
@@ -218,12 +222,12 @@ impl ReplicatedLog for Raft {
             }
         }
         let log = &self.raft.raft.raft_log;
-        let told = host.applied().min(log.persisted);
-        if log.applied < told {
-            self.raft.advance_apply_to(told);
+        let applied = host.applied().min(log.persisted);
+        if log.applied < applied {
+            self.raft.advance_apply_to(applied);
         }
-        // Raft draws its election timeout from the thread's own generator. Before the next tick looks
-        // at it, it is replaced by one that depends on the boot's entropy and the term alone.
+        // raft draws its election timeout from the thread-local RNG. Replace it before the next
+        // tick with a value that depends only on the boot's entropy and the term.
         let raft = &mut self.raft.raft;
         raft.set_randomized_election_timeout(self.start.timeout(raft.term) as usize);
     }
@@ -235,7 +239,7 @@ impl ReplicatedLog for Raft {
     }
 
     fn on_stored(&mut self) {
-        // Those that came meanwhile are as good as stored, if they brought nothing new.
+        // Any `Ready` taken during the write is also persisted if it had nothing to store.
         let is_new = self.raft.store().log.is_new();
         let stored = self.storing.take().filter(|_| is_new);
         self.raft.on_persist_ready(stored.unwrap_or(self.latest));

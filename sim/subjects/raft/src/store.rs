@@ -1,44 +1,45 @@
-//! What raft reads, and what must survive. As in TiKV, the log is kept somewhat longer than a
-//! snapshot needs it, so that only a follower that lags far behind gets one.
+//! raft's `Storage`, held in memory. As in TiKV, compaction keeps some entries below the snapshot,
+//! so that only a follower that is far behind needs a snapshot.
 
 use raft::StorageError::{Compacted, SnapshotTemporarilyUnavailable, Unavailable};
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
 use raft::{Error, GetEntriesContext, RaftState, Ready, Result, Storage};
 use synod_sim::prelude::*;
 
-/// Entries below a snapshot that are kept, and how many more make another snapshot.
-const KEPT: u64 = 8;
-const EXCESS: u64 = 24;
+/// The number of entries that compaction keeps below the snapshot.
+const RETAINED_ENTRIES: u64 = 8;
+/// The number of further applied entries that triggers the next snapshot.
+const SNAPSHOT_INTERVAL: u64 = 24;
 
 pub struct Store {
-    /// The configuration that the log makes, as far as it is applied.
+    /// The configuration as of the last applied entry.
     pub voters: ConfState,
     hard: HardState,
-    /// The first one is there for its term alone.
+    /// The log. Its first entry is a placeholder that only supplies a term.
     pub log: MemoryLog<Entry>,
 }
 
 impl Store {
     pub fn read(voters: ConfState, stored: &[u8]) -> Self {
-        let (mut log, hard) = MemoryLog::read(stored, parsed).expect("it is intact");
+        let (mut log, hard) = MemoryLog::read(stored, decode).expect("an intact log");
         if log.end() == 0 {
             log.put(0, [Entry::default()]);
         }
-        let (hard, snapshot) = (parsed(&hard), parsed::<Snapshot>(log.snapshot()));
+        let (hard, snapshot) = (decode(&hard), decode::<Snapshot>(log.snapshot()));
         let voters = (snapshot.get_metadata().conf_state.clone()).unwrap_or(voters);
         Self { voters, hard, log }
     }
 
     pub fn take(&mut self, whole: bool) -> Option<Vec<u8>> {
-        self.log.take(whole, || packed(&self.hard), packed)
+        self.log.take(whole, || encode(&self.hard), encode)
     }
 
-    /// The last snapshot, which has index 0 before there was one.
+    /// Returns the latest snapshot, or an empty one with index 0.
     pub fn last_snapshot(&self) -> Snapshot {
-        parsed(self.log.snapshot())
+        decode(self.log.snapshot())
     }
 
-    /// Takes over what is to be stored of a `Ready`.
+    /// Stores the snapshot, entries and hard state of `ready` in memory.
     pub fn append(&mut self, ready: &Ready) {
         if !ready.snapshot().is_empty() {
             let metadata = ready.snapshot().get_metadata();
@@ -47,7 +48,7 @@ impl Store {
             self.voters = metadata.get_conf_state().clone();
             self.log.drop_below(entry.index);
             self.log.put(entry.index, [entry]);
-            self.log.set_snapshot(packed(ready.snapshot()));
+            self.log.set_snapshot(encode(ready.snapshot()));
         }
         if let Some(entry) = ready.entries().first() {
             self.log.put(entry.index, ready.entries().iter().cloned());
@@ -60,29 +61,29 @@ impl Store {
         }
     }
 
-    /// Keeps a snapshot of what is applied, and forgets most of the log below, when that is long.
+    /// Takes a snapshot and compacts the log, if enough entries have been applied.
     pub fn compact(&mut self, host: &Host) {
         let applied = host.applied();
-        if applied < self.log.first() + KEPT + EXCESS {
+        if applied < self.log.first() + RETAINED_ENTRIES + SNAPSHOT_INTERVAL {
             return;
         }
         let mut snapshot = Snapshot::default();
         let metadata = snapshot.mut_metadata();
         metadata.index = applied;
-        metadata.term = self.term(applied).expect("it is in the log");
+        metadata.term = self.term(applied).expect("the entry is in the log");
         metadata.set_conf_state(self.voters.clone());
         snapshot.data = host.machine().bytes().into();
-        self.log.set_snapshot(packed(&snapshot));
-        self.log.drop_below(applied - KEPT);
+        self.log.set_snapshot(encode(&snapshot));
+        self.log.drop_below(applied - RETAINED_ENTRIES);
     }
 }
 
-pub fn packed(message: &impl protobuf::Message) -> Vec<u8> {
-    message.write_to_bytes().expect("memory takes all")
+pub fn encode(message: &impl protobuf::Message) -> Vec<u8> {
+    message.write_to_bytes().expect("serialising cannot fail")
 }
 
-pub fn parsed<M: protobuf::Message>(bytes: &[u8]) -> M {
-    M::parse_from_bytes(bytes).expect("it was written here, and is intact")
+pub fn decode<M: protobuf::Message>(bytes: &[u8]) -> M {
+    M::parse_from_bytes(bytes).expect("the stored bytes are intact")
 }
 
 impl Storage for Store {
