@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use synod_sim::prelude::*;
 
 use crate::disk::Store;
-use crate::succession::ConfigurationChain;
+use crate::reconfiguration::ConfigurationChain;
 
 /// A log entry, which holds one client command.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 mod disk;
 mod log;
-mod succession;
+mod reconfiguration;
 #[cfg(test)]
 mod tests;
 
