@@ -1,5 +1,5 @@
-//! The story of an audit that fails is told to its end, fork and all; and what else goes wrong in it
-//! hides no lost write.
+//! The event log of a failing audit includes the audit's fork. A stall or panic during an audit
+//! does not hide a lost write.
 
 use synod_adapter::process::ProbeLevel;
 use synod_builtin::paxos::Synod;
@@ -16,32 +16,33 @@ use synod_sweep::job::{Report, execute};
 use synod_sweep::settings::{Item, Judges, Keep, Settings, Target};
 use synod_sweep::shelf;
 
-/// The first run of a scenario, from this seed on, that this check fails.
+/// Returns the full report of the first run, among 400 seeds starting at `from`, that fails
+/// `check`.
 #[track_caller]
-fn first(scenario: &str, from: u64, check: &str, settings: &Settings) -> Report {
+fn first_failure(scenario: &str, from: u64, check: &str, settings: &Settings) -> Report {
     let settings = &Settings {
         scenarios: vec![scenario.to_owned()],
         ..settings.clone()
     };
-    let mut source = shelf::open(settings).expect("the library can be read");
+    let mut source = shelf::open(settings).expect("the scenario library loads");
     let mut run = |seed, keep| {
         let item = Item {
             number: 0,
             target: Target::Scenario(scenario.to_owned(), seed),
             keep,
         };
-        execute(source.as_mut(), settings, &item, &mut |_| ()).expect("there is a plan")
+        execute(source.as_mut(), settings, &item, &mut |_| ()).expect("the scenario yields a plan")
     };
     let found = (from..from + 400).find(|seed| {
         let record = run(*seed, Keep::Line).line.record;
         record.check.as_deref() == Some(check)
     });
-    let report = run(found.expect("the bug is found"), Keep::Everything);
+    let report = run(found.expect("some seed fails the check"), Keep::Everything);
     assert_eq!(report.line.record.check.as_deref(), Some(check));
     report
 }
 
-/// The text of the lines from where the run forks on.
+/// Returns the event log from the start of the fork. Asserts that its first line contains `why`.
 #[track_caller]
 fn fork<'a>(report: &'a Report, why: &str) -> Vec<&'a str> {
     let lines = report.tale.iter().map(|line| line.text.as_str());
@@ -56,100 +57,107 @@ fn fork<'a>(report: &'a Report, why: &str) -> Vec<&'a str> {
 }
 
 #[test]
-fn a_promise_that_kept_nobody_out_is_seen_to_be_broken() {
+fn fencing_audit_log_ends_with_the_accept_below_the_promise() {
     let settings = Settings {
         bug: Some("accept-below-promise".to_owned()),
         only: Jury::only(["fencing-audit", "ghost"]),
         ..Settings::default()
     };
-    let report = first("safety/weather-3", 0, "fencing-audit", &settings);
+    let report = first_failure("safety/weather-3", 0, "fencing-audit", &settings);
     let fork = fork(&report, " promised ");
-    let last = fork.last().expect("it goes on");
-    let (voter, vote) = last.split_once(" votes in slot ").expect(last);
+    let last = fork.last().expect("the fork has events");
+    let (acceptor, accept) = last.split_once(" accepts slot ").expect(last);
     let at = |text: &str| -> (u64, u64) {
-        let (round, rest) = text.split_once(".r").expect("it is a ballot");
+        let (round, rest) = text.split_once(".r").expect("a ballot has the form 2.r1");
         let node = rest.split(|end: char| !end.is_ascii_digit()).next();
-        let number = |text: &str| text.parse().expect("it is a number");
+        let number = |text: &str| text.parse().expect("a ballot consists of numbers");
         (number(round), number(node.unwrap_or_default()))
     };
-    let (_, ballot) = vote.split_once(" at ").expect(last);
-    let voter = |replica: &&String| replica.starts_with(&format!("{voter} "));
-    let voter = report.replicas.iter().find(voter).expect("it is there");
-    let (_, promised) = voter.split_once("promised ").expect(voter);
-    assert!(at(ballot) < at(promised), "{last}; {voter}");
-    let page = report.html("x").expect("it was kept");
+    let (_, ballot) = accept.split_once(" at ballot ").expect(last);
+    let acceptor = |replica: &&String| replica.starts_with(&format!("{acceptor} "));
+    let acceptor = report
+        .replicas
+        .iter()
+        .find(acceptor)
+        .expect("the report has the replica's final state");
+    let (_, promised) = acceptor.split_once("promised ").expect(acceptor);
+    assert!(at(ballot) < at(promised), "{last}; {acceptor}");
+    let page = report.html("x").expect("the report has a trace");
     assert!(page.contains("fork of the run"));
 }
 
 #[test]
-fn a_quorum_that_is_left_alone_is_seen_to_fail() {
+fn last_quorum_audit_log_shows_the_isolated_quorum() {
     let settings = Settings {
         bug: Some("fsync-error-ignored".to_owned()),
         only: Jury::only(["last-quorum-audit"]),
         ..Settings::default()
     };
-    let report = first("safety/small-pages", 0, "last-quorum-audit", &settings);
+    let report = first_failure("safety/small-pages", 0, "last-quorum-audit", &settings);
     let fork = fork(&report, "all lost their power");
-    let alone = |line: &&&str| !line.contains("nobody but ");
+    let before_isolation = |line: &&&str| !line.contains("nobody but ");
     assert!(
         fork.iter()
-            .skip_while(alone)
-            .any(|line| line.contains(" canvass-reply ")),
-        "one lacks a part of its log, and is asked in vain: {fork:?}"
+            .skip_while(before_isolation)
+            .any(|line| line.contains(" canvass-reply(")),
+        "the isolated quorum must exchange pre-votes: {fork:?}"
     );
 }
 
 #[test]
-fn what_breaks_while_a_quorum_is_left_alone_is_the_bugs_work() {
+fn panic_in_a_last_quorum_audit_is_attributed_to_the_bug() {
     let settings = Settings {
         bug: Some("commit-assert-on-regressed-peer".to_owned()),
         only: Jury::only(["last-quorum-audit"]),
         ..Settings::default()
     };
-    let record = first("safety/late-votes", 0, "panic", &settings)
+    let record = first_failure("safety/late-votes", 0, "panic", &settings)
         .line
         .record;
-    let message = record.message.expect("it fails");
+    let message = record.message.expect("a failure has a message");
     assert!(message.starts_with("in a fork where "), "{message}");
-    assert!(message.contains(" is left: slots"), "{message}");
+    assert!(
+        message.contains(" is left: the leader's commit index "),
+        "{message}"
+    );
     assert!(record.bug.is_some_and(|(_, triggered)| triggered > 0));
 }
 
 #[test]
-fn what_the_leader_before_ended_before_it_left_is_not_lost() {
+fn fencing_audit_finds_a_write_lost_in_a_leader_succession() {
     let settings = Settings {
         bug: Some("promise-omits-votes-in-flight".to_owned()),
         judges: Some(Judges::Client),
         only: Jury::only(["fencing-audit"]),
         ..Settings::default()
     };
-    let report = first("storage/full-disk", 60, "fencing-audit", &settings);
+    let report = first_failure("storage/full-disk", 60, "fencing-audit", &settings);
     fork(&report, " saw the leader before leave");
 }
 
-/// The engine, but after a boot that is not the first it ails of the key `progress`, which an audit
-/// reads last.
+/// The Paxos engine with one defect. `Ignores` and `Panics` apply after a restart, to requests for
+/// the key `progress`, which an audit reads last.
 #[derive(Clone, Copy)]
-enum Ailing {
-    /// It does not hear a request for it.
-    Deaf,
-    /// It panics at the second one, which follows when the first had no answer.
+enum Defective {
+    /// Ignores the request.
+    Ignores,
+    /// Ignores the first request, and panics on the retry.
     Panics,
-    /// It is well, and says that its first replica alone is a quorum, too.
-    Boasts,
+    /// Behaves correctly, but also declares that the first replica alone is a quorum.
+    FalseQuorum,
 }
 
-struct AilingProcess {
+struct DefectiveProcess {
     inner: Box<dyn Process>,
-    ailment: Ailing,
-    is_late: bool,
-    was_asked: bool,
+    defect: Defective,
+    has_restarted: bool,
+    saw_request: bool,
 }
 
-/// Nothing shows a lost put before the history is closed.
-struct WithoutPlaces;
+/// Removes log positions from replies, so that only the final history check can find a lost put.
+struct WithoutLogPositions;
 
-impl Dialect for WithoutPlaces {
+impl Dialect for WithoutLogPositions {
     fn register(&self, nonce: u64) -> Option<Bytes> {
         Synod.dialect().register(nonce)
     }
@@ -167,9 +175,9 @@ impl Dialect for WithoutPlaces {
     }
 }
 
-impl Subject for Ailing {
+impl Subject for Defective {
     fn name(&self) -> &'static str {
-        "ailing"
+        "defective"
     }
 
     fn format(&self, setup: &Setup, node: Node) -> Vec<(FileName, Vec<u8>)> {
@@ -177,21 +185,24 @@ impl Subject for Ailing {
     }
 
     fn make(&self, setup: &Setup, node: Node) -> Box<dyn Process> {
-        Box::new(AilingProcess {
+        Box::new(DefectiveProcess {
             inner: Synod.make(setup, node),
-            ailment: *self,
-            is_late: false,
-            was_asked: false,
+            defect: *self,
+            has_restarted: false,
+            saw_request: false,
         })
     }
 
     fn dialect(&self) -> &'static dyn Dialect {
-        &WithoutPlaces
+        &WithoutLogPositions
     }
 
     fn quorums(&self, setup: &Setup) -> Vec<Vec<Node>> {
-        let boast = matches!(self, Self::Boasts).then(|| vec![Node(0)]);
-        boast.into_iter().chain(Synod.quorums(setup)).collect()
+        let false_quorum = matches!(self, Self::FalseQuorum).then(|| vec![Node(0)]);
+        false_quorum
+            .into_iter()
+            .chain(Synod.quorums(setup))
+            .collect()
     }
 
     fn reader(&self) -> Option<&'static dyn Reader> {
@@ -199,18 +210,20 @@ impl Subject for Ailing {
     }
 }
 
-impl Process for AilingProcess {
+impl Process for DefectiveProcess {
     fn step(&mut self, now: Now, input: Input<'_>, out: &mut Vec<Output>) {
-        let is_last = |bytes: &[u8]| bytes.windows(8).any(|word| word == b"progress");
-        match (&input, self.ailment) {
-            (Input::Boot { .. }, _) => self.is_late = now.wall > EPOCH + Span::from_millis(1).0,
-            (Input::Request { bytes, .. }, Ailing::Deaf | Ailing::Panics)
-                if self.is_late && is_last(bytes) =>
+        let is_progress_key = |bytes: &[u8]| bytes.windows(8).any(|word| word == b"progress");
+        match (&input, self.defect) {
+            (Input::Boot { .. }, _) => {
+                self.has_restarted = now.wall > EPOCH + Span::from_millis(1).0
+            }
+            (Input::Request { bytes, .. }, Defective::Ignores | Defective::Panics)
+                if self.has_restarted && is_progress_key(bytes) =>
             {
-                let is_again = std::mem::replace(&mut self.was_asked, true);
+                let is_retry = std::mem::replace(&mut self.saw_request, true);
                 assert!(
-                    !is_again || matches!(self.ailment, Ailing::Deaf),
-                    "not again"
+                    !is_retry || matches!(self.defect, Defective::Ignores),
+                    "deliberate panic on a retry"
                 );
                 return;
             }
@@ -228,14 +241,15 @@ impl Process for AilingProcess {
     }
 }
 
-/// The subject ends its first audit so, and yet the writes are missed that it answers too early.
+/// Asserts that the defect alone gives the verdict `expected`, and that the audit still reports the
+/// safety violation when a bug also acknowledges writes before their fsync.
 #[track_caller]
-fn hides_no_lost_write(subject: &'static Ailing, replicas: u8, ailment: Verdict) {
+fn assert_lost_write_is_reported(subject: &'static Defective, replicas: u8, expected: Verdict) {
     let text = format!(
         "format = 1\ntitle = \"t\"\nwhy = \"w\"\ncluster.replicas = {replicas}\n\
          disk.sync = \"30ms\"\nworkload.mix.put = 1"
     );
-    let scenario = parse("x", &text, &[], &names()).expect("it is a scenario");
+    let scenario = parse("x", &text, &[], &names()).expect("the scenario is valid");
     let verdict = |seed, bug: Option<&str>| {
         let spec = RunSpec {
             bug: bug.map(str::to_owned),
@@ -247,22 +261,22 @@ fn hides_no_lost_write(subject: &'static Ailing, replicas: u8, ailment: Verdict)
         let court = Court::new(replicas, subject.reader(), spec.checks, spec.jury.clone());
         run_judged(&spec, subject, court).record.verdict
     };
-    assert_eq!(verdict(0, None), ailment);
-    let hasty = Some("accepted-before-fsync");
-    assert!((0..10).any(|seed| verdict(seed, hasty) == Verdict::Safety));
+    assert_eq!(verdict(0, None), expected);
+    let bug = Some("accepted-before-fsync");
+    assert!((0..10).any(|seed| verdict(seed, bug) == Verdict::Safety));
 }
 
 #[test]
-fn a_read_that_an_audit_waits_for_in_vain_hides_no_wrong_answer_to_another() {
-    hides_no_lost_write(&Ailing::Deaf, 1, Verdict::Liveness);
+fn unanswered_audit_read_does_not_hide_a_wrong_read() {
+    assert_lost_write_is_reported(&Defective::Ignores, 1, Verdict::Liveness);
 }
 
 #[test]
-fn a_panic_hides_no_wrong_answer_that_came_before_it() {
-    hides_no_lost_write(&Ailing::Panics, 1, Verdict::Panic);
+fn panic_does_not_hide_an_earlier_wrong_read() {
+    assert_lost_write_is_reported(&Defective::Panics, 1, Verdict::Panic);
 }
 
 #[test]
-fn a_quorum_that_stalls_hides_none_that_answers_wrongly() {
-    hides_no_lost_write(&Ailing::Boasts, 3, Verdict::Liveness);
+fn stalled_quorum_does_not_hide_a_wrong_read_from_another_quorum() {
+    assert_lost_write_is_reported(&Defective::FalseQuorum, 3, Verdict::Liveness);
 }

@@ -1,20 +1,20 @@
-//! The command as a user runs it, in a folder of its own.
+//! Helpers that run the `synod` binary in a temporary folder.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// What came of a command.
-pub struct Answer {
-    /// Its exit status.
+/// The result of running the binary.
+pub struct CommandOutput {
+    /// The exit status.
     pub status: Option<i32>,
     /// Standard error.
-    pub said: String,
+    pub stderr: String,
     /// Standard output.
-    pub data: String,
+    pub stdout: String,
 }
 
-/// Runs the command in this folder, with these variables. It has to end by itself, soon.
-pub fn run_with(folder: &Path, words: &[&str], variables: &[(&str, &str)]) -> Answer {
+/// Runs `synod` in `folder` with extra environment variables. Stops it after 60 seconds.
+pub fn run_with(folder: &Path, words: &[&str], variables: &[(&str, &str)]) -> CommandOutput {
     let done = Command::new("timeout")
         .arg("60")
         .arg(env!("CARGO_BIN_EXE_synod"))
@@ -23,30 +23,35 @@ pub fn run_with(folder: &Path, words: &[&str], variables: &[(&str, &str)]) -> An
         .current_dir(folder)
         .stdin(Stdio::null())
         .output()
-        .expect("it starts");
-    Answer {
+        .expect("synod starts");
+    CommandOutput {
         status: done.status.code(),
-        said: String::from_utf8_lossy(&done.stderr).into_owned(),
-        data: String::from_utf8_lossy(&done.stdout).into_owned(),
+        stderr: String::from_utf8_lossy(&done.stderr).into_owned(),
+        stdout: String::from_utf8_lossy(&done.stdout).into_owned(),
     }
 }
 
-/// Runs the command with these words, which spaces part.
-pub fn run(folder: &Path, words: &str) -> Answer {
+/// Runs `synod` with whitespace-separated arguments.
+pub fn run(folder: &Path, words: &str) -> CommandOutput {
     let words: Vec<&str> = words.split_whitespace().collect();
     run_with(folder, &words, &[])
 }
 
-/// An empty folder.
+/// Creates an empty temporary folder.
 pub fn folder() -> tempfile::TempDir {
-    tempfile::tempdir().expect("a folder")
+    tempfile::tempdir().expect("a folder can be created")
 }
 
-/// It is refused with these words, and nothing is printed as data.
-pub fn refused(answer: &Answer, status: i32, parts: &[&str]) {
-    assert_eq!(answer.status, Some(status), "{}", answer.said);
+/// Asserts the exit status, that standard error contains all `parts`, and that standard output is
+/// empty.
+pub fn assert_rejected(result: &CommandOutput, status: i32, parts: &[&str]) {
+    assert_eq!(result.status, Some(status), "{}", result.stderr);
     for part in parts {
-        assert!(answer.said.contains(part), "`{part}` in:\n{}", answer.said);
+        assert!(
+            result.stderr.contains(part),
+            "no `{part}` in:\n{}",
+            result.stderr
+        );
     }
-    assert_eq!(answer.data, "", "{}", answer.said);
+    assert_eq!(result.stdout, "", "{}", result.stderr);
 }

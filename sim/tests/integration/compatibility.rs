@@ -1,12 +1,12 @@
-//! The scenarios, reproducers and result folders of release 0.1.0 (`tests/released/0.1.0`) still open.
-//! That release wrote or accepted every fixture, and no fixture is ever edited.
+//! The scenarios, reproducers and result folders of release 0.1.0 (`tests/released/0.1.0`) still
+//! open. That release wrote or accepted every fixture, and no fixture is ever edited.
 
 #![cfg(target_os = "linux")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::command::{Answer, folder, run, run_with};
+use crate::command::{CommandOutput, folder, run, run_with};
 use serde_json::Value;
 
 fn fixtures(kind: &str) -> PathBuf {
@@ -14,7 +14,7 @@ fn fixtures(kind: &str) -> PathBuf {
     tests.join("released/0.1.0").join(kind)
 }
 
-/// The file names in a folder of fixtures.
+/// Returns the file names in a folder of fixtures.
 fn names(kind: &str) -> Vec<String> {
     let entries = fs::read_dir(fixtures(kind)).expect("the fixtures exist");
     let names = entries.map(|entry| entry.expect("readable").file_name().into_string());
@@ -24,9 +24,9 @@ fn names(kind: &str) -> Vec<String> {
 }
 
 /// Returns the standard output of a command that ended with this exit status.
-fn output(answer: Answer, status: i32) -> String {
-    assert_eq!(answer.status, Some(status), "{}", answer.said);
-    answer.data
+fn output(result: CommandOutput, status: i32) -> String {
+    assert_eq!(result.status, Some(status), "{}", result.stderr);
+    result.stdout
 }
 
 fn read(path: impl AsRef<Path>) -> String {
@@ -101,21 +101,26 @@ fn released_plans_and_reproducers_load_without_loss() {
     }
 }
 
-/// A change of the engine's timing may make a reproducer pass or miss an override, but it still runs.
+/// A change of the engine's timing may make a reproducer pass or miss an override, but it still
+/// runs.
 #[test]
 fn released_reproducers_replay() {
     for name in names("reproducers") {
         let command = format!("replay {name} --format json");
-        let answer = run(&fixtures("reproducers"), &command);
-        assert!(matches!(answer.status, Some(0 | 1 | 3)), "{}", answer.said);
-        assert!(json(&answer.data)["events"].as_u64() > Some(0), "{name}");
+        let result = run(&fixtures("reproducers"), &command);
+        assert!(
+            matches!(result.status, Some(0 | 1 | 3)),
+            "{}",
+            result.stderr
+        );
+        assert!(json(&result.stdout)["events"].as_u64() > Some(0), "{name}");
     }
 }
 
 #[test]
 fn released_shards_merge_into_the_released_results() {
-    let (results, place) = (fixtures("results"), folder());
-    let merged = place.path().join("merged");
+    let (results, temp) = (fixtures("results"), folder());
+    let merged = temp.path().join("merged");
     let out = merged.to_str().expect("UTF-8");
     let command = ["merge", "shard-1", "shard-2", "--out", out];
     output(run_with(&results, &command, &[]), 1);
@@ -140,7 +145,7 @@ fn released_shards_merge_into_the_released_results() {
 }
 
 #[test]
-fn a_released_result_folder_is_triaged_and_compared() {
+fn released_result_folder_is_triaged_and_compared() {
     let issue = output(run(&fixtures("results"), "triage whole"), 0);
     assert!(
         issue.contains("synod-fingerprint: ghost-ac9bf19c"),

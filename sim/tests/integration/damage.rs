@@ -1,23 +1,23 @@
-//! Ways to damage a text, for tests of what reads one.
+//! Text mutations for fuzzing parsers.
 
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-/// One way to damage a text: at a place, with some bytes.
+/// One mutation of a text.
 #[derive(Clone, Debug)]
-pub enum Damage {
-    Put(Index, Vec<u8>),
-    Over(Index, u8),
-    Cut(Index),
-    /// A word becomes another thing.
-    Word(Index, Vec<u8>),
+pub enum Mutation {
+    Insert(Index, Vec<u8>),
+    OverwriteByte(Index, u8),
+    Truncate(Index),
+    /// Replaces the word at the index.
+    ReplaceWord(Index, Vec<u8>),
     SwapLines(Index, Index),
     RepeatLine(Index),
     DropLine(Index),
 }
 
-/// Ways to damage a text with such pieces.
-pub fn damage(pieces: &'static [&'static str]) -> impl Strategy<Value = Damage> {
+/// Generates mutations whose inserted text is mostly drawn from `pieces`.
+pub fn mutation(pieces: &'static [&'static str]) -> impl Strategy<Value = Mutation> {
     let place = any::<Index>;
     let piece = move || {
         prop_oneof![
@@ -26,18 +26,18 @@ pub fn damage(pieces: &'static [&'static str]) -> impl Strategy<Value = Damage> 
         ]
     };
     prop_oneof![
-        (place(), piece()).prop_map(|(at, piece)| Damage::Put(at, piece)),
-        (place(), any::<u8>()).prop_map(|(at, byte)| Damage::Over(at, byte)),
-        place().prop_map(Damage::Cut),
-        (place(), piece()).prop_map(|(at, piece)| Damage::Word(at, piece)),
-        (place(), place()).prop_map(|(one, other)| Damage::SwapLines(one, other)),
-        place().prop_map(Damage::RepeatLine),
-        place().prop_map(Damage::DropLine),
+        (place(), piece()).prop_map(|(at, piece)| Mutation::Insert(at, piece)),
+        (place(), any::<u8>()).prop_map(|(at, byte)| Mutation::OverwriteByte(at, byte)),
+        place().prop_map(Mutation::Truncate),
+        (place(), piece()).prop_map(|(at, piece)| Mutation::ReplaceWord(at, piece)),
+        (place(), place()).prop_map(|(one, other)| Mutation::SwapLines(one, other)),
+        place().prop_map(Mutation::RepeatLine),
+        place().prop_map(Mutation::DropLine),
     ]
 }
 
-/// The text with this damage done to it.
-pub fn damaged(mut bytes: Vec<u8>, damage: &Damage) -> Vec<u8> {
+/// Applies a mutation to `bytes`.
+pub fn mutate(mut bytes: Vec<u8>, mutation: &Mutation) -> Vec<u8> {
     if bytes.is_empty() {
         return bytes;
     }
@@ -45,22 +45,22 @@ pub fn damaged(mut bytes: Vec<u8>, damage: &Damage) -> Vec<u8> {
         .split_inclusive(|byte| *byte == b'\n')
         .map(<[u8]>::to_vec)
         .collect();
-    match damage {
-        Damage::Put(at, piece) => {
+    match mutation {
+        Mutation::Insert(at, piece) => {
             let at = at.index(bytes.len());
             bytes.splice(at..at, piece.iter().copied());
             return bytes;
         }
-        Damage::Over(at, byte) => {
+        Mutation::OverwriteByte(at, byte) => {
             let at = at.index(bytes.len());
             bytes[at] = *byte;
             return bytes;
         }
-        Damage::Cut(at) => {
+        Mutation::Truncate(at) => {
             bytes.truncate(at.index(bytes.len()));
             return bytes;
         }
-        Damage::Word(at, piece) => {
+        Mutation::ReplaceWord(at, piece) => {
             let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_.%".contains(byte);
             let at = at.index(bytes.len());
             let start = bytes[..at].iter().rposition(|byte| !is_part(byte));
@@ -72,15 +72,15 @@ pub fn damaged(mut bytes: Vec<u8>, damage: &Damage) -> Vec<u8> {
             bytes.splice(start..start + length, piece.iter().copied());
             return bytes;
         }
-        Damage::SwapLines(one, other) => {
+        Mutation::SwapLines(one, other) => {
             let count = lines.len();
             lines.swap(one.index(count), other.index(count));
         }
-        Damage::RepeatLine(at) => {
+        Mutation::RepeatLine(at) => {
             let at = at.index(lines.len());
             lines.insert(at, lines[at].clone());
         }
-        Damage::DropLine(at) => _ = lines.remove(at.index(lines.len())),
+        Mutation::DropLine(at) => _ = lines.remove(at.index(lines.len())),
     }
     lines.concat()
 }

@@ -1,34 +1,33 @@
-//! `synod diff` as a user runs it: equal sides do not part, a planted bug does, folders are compared
-//! with each other and with a subject, and what cannot be compared is refused.
+//! Tests `synod diff` on systems under test, on result folders, and on invalid arguments.
 
-use crate::command::{folder, refused, run};
+use crate::command::{assert_rejected, folder, run};
 
 #[test]
-fn equal_sides_see_the_same_and_a_planted_bug_shows() {
+fn identical_sides_match_and_an_injected_bug_diverges() {
     let here = folder();
     let here = here.path();
     let same = run(here, "diff synod synod --seeds 0..6 --no-progress");
-    assert_eq!(same.status, Some(0), "{}", same.said);
+    assert_eq!(same.status, Some(0), "{}", same.stderr);
     let none = "clients see another thing in 0 of 6 runs, 0 in a million; 0 of them end otherwise";
-    assert!(same.data.contains(none), "{}", same.data);
+    assert!(same.stdout.contains(none), "{}", same.stdout);
     let bug = run(
         here,
         "diff synod synod+dedup-in-leader-memory safety/weather-3 --seeds 0..6 --no-progress",
     );
-    assert_eq!(bug.status, Some(1), "{}", bug.said);
+    assert_eq!(bug.status, Some(1), "{}", bug.stderr);
     for part in [
         "A is synod, B is synod+dedup-in-leader-memory",
         "pass -> safety",
         "The farthest apart:\n  safety/weather-3 seed ",
-        "What clients see in safety/weather-3 seed ",
-        "They part after ",
+        "Client events in safety/weather-3 seed ",
+        "The runs diverge after ",
     ] {
-        assert!(bug.data.contains(part), "`{part}` in:\n{}", bug.data);
+        assert!(bug.stdout.contains(part), "`{part}` in:\n{}", bug.stdout);
     }
 }
 
 #[test]
-fn folders_of_sweeps_are_sides() {
+fn result_folders_can_be_compared() {
     let here = folder();
     let here = here.path();
     for (name, seeds) in [("one", "0..5"), ("two", "2..8")] {
@@ -36,28 +35,28 @@ fn folders_of_sweeps_are_sides() {
             here,
             &format!("sweep smoke --seeds {seeds} --checks client --no-progress --out {name}"),
         );
-        assert_eq!(swept.status, Some(0), "{}", swept.said);
+        assert_eq!(swept.status, Some(0), "{}", swept.stderr);
     }
     let both = run(here, "diff one two --format json");
-    assert_eq!(both.status, Some(0), "{}", both.said);
-    let shown: serde_json::Value = serde_json::from_str(&both.data).expect("JSON");
-    // Two scenarios: of five seeds and of six three are in common.
+    assert_eq!(both.status, Some(0), "{}", both.stderr);
+    let shown: serde_json::Value = serde_json::from_str(&both.stdout).expect("JSON");
+    // Each of the two scenarios has three seeds in both folders, and five in only one.
     let counts = ["runs", "unpaired", "parted"].map(|name| shown[name].as_u64());
-    assert_eq!(counts, [Some(6), Some(10), Some(0)], "{}", both.data);
+    assert_eq!(counts, [Some(6), Some(10), Some(0)], "{}", both.stdout);
     let again = run(here, "diff one synod --no-progress");
-    assert_eq!(again.status, Some(0), "{}", again.said);
+    assert_eq!(again.status, Some(0), "{}", again.stderr);
     assert!(
-        again.data.contains("another thing in 0 of "),
+        again.stdout.contains("another thing in 0 of "),
         "{}",
-        again.data
+        again.stdout
     );
 }
 
 #[test]
-fn what_cannot_be_compared_is_refused() {
+fn invalid_sides_are_rejected() {
     let here = folder();
     let here = here.path();
-    std::fs::create_dir(here.join("empty")).expect("a folder");
+    std::fs::create_dir(here.join("empty")).expect("a folder can be created");
     for (words, part) in [
         ("diff nobody synod", "there is no subject `nobody`"),
         (
@@ -67,10 +66,10 @@ fn what_cannot_be_compared_is_refused() {
         ("diff empty synod", "empty"),
         (
             "diff empty empty --seeds 0..3",
-            "leave scenarios and --seeds out",
+            "remove the scenarios and --seeds",
         ),
         ("diff synod abd no/such", "no/such"),
     ] {
-        refused(&run(here, words), 2, &[part]);
+        assert_rejected(&run(here, words), 2, &[part]);
     }
 }

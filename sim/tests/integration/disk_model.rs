@@ -1,11 +1,12 @@
-//! The simulated disk against a naive model of what is durable: two whole images of each file, with
-//! a number for each sector's last change.
+//! Compares the simulated disk with a naive model of durability. The model keeps a visible and a
+//! durable image of each file, and a version number for each sector.
 //!
-//! The model says exactly what the media holds after every step, and what a power loss may leave:
-//! sector by sector the media's content or, while a sync would still cover it, the visible one. So
-//! what was synced is never lost without a failed sync, and what failed may be, whatever later
-//! syncs say. What of a failed sync landed is as the disk tells it; the rest must read as new, or as
-//! the media has it.
+//! The model gives the exact durable content after every step. After a power loss, each sector must
+//! have its durable content or, if it was dirty, its visible content. So data from a successful
+//! fsync is never lost, while data from a failed fsync may be lost even if later fsyncs succeed.
+//!
+//! The disk reports which sectors of a failed fsync became durable. The others must read as either
+//! their new or their durable content.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -18,7 +19,7 @@ use synod_scenario::choices::{FaultAt, Seeded};
 use synod_scenario::fault::Keep;
 
 const SECTORS: usize = 8;
-const NOBODY: FaultAt = FaultAt::nobody(0);
+const FAULT_SITE: FaultAt = FaultAt::nobody(0);
 
 #[derive(Clone, Debug)]
 enum Step {
@@ -67,34 +68,36 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// A sector's last change, and whether a sync would cover it.
+/// The version of a sector's last change, and whether the next fsync would cover it.
 #[derive(Clone, Copy, Default)]
-struct Mark {
+struct SectorState {
     changed: u64,
-    due: bool,
+    dirty: bool,
 }
 
-/// What a sync covers: a copy of everything.
+/// A copy of a file's state when an fsync was submitted.
 #[derive(Clone)]
 struct Snapshot {
     visible: Vec<u8>,
-    marks: [Mark; SECTORS],
-    length: Mark,
+    marks: [SectorState; SECTORS],
+    length: SectorState,
 }
 
-/// One file. Contents are padded with zeros to [`SECTORS`]; lengths are kept apart.
+/// The model of one file. Both images are padded with zeros to [`SECTORS`] sectors, and their
+/// lengths are stored separately.
 #[derive(Clone)]
 struct Model {
     visible: Vec<u8>,
     length: usize,
-    marks: [Mark; SECTORS],
-    length_mark: Mark,
-    media: Vec<u8>,
-    media_length: usize,
-    /// The change that the media holds of each sector, and of the length.
-    held: [u64; SECTORS],
-    held_length: u64,
-    /// Changes that a failed sync covered: (sector, change), the length as sector [`SECTORS`].
+    marks: [SectorState; SECTORS],
+    length_mark: SectorState,
+    durable_content: Vec<u8>,
+    durable_length: usize,
+    /// The durable version of each sector.
+    durable_versions: [u64; SECTORS],
+    durable_length_version: u64,
+    /// The `(sector, version)` pairs that a failed fsync covered but did not persist. No later
+    /// fsync covers them. Sector [`SECTORS`] stands for the length.
     stranded: BTreeSet<(usize, u64)>,
 }
 
@@ -104,21 +107,21 @@ impl Model {
         Self {
             visible: zeros.clone(),
             length: 0,
-            marks: [Mark::default(); SECTORS],
-            length_mark: Mark::default(),
-            media: zeros,
-            media_length: 0,
-            held: [0; SECTORS],
-            held_length: 0,
+            marks: [SectorState::default(); SECTORS],
+            length_mark: SectorState::default(),
+            durable_content: zeros,
+            durable_length: 0,
+            durable_versions: [0; SECTORS],
+            durable_length_version: 0,
             stranded: BTreeSet::new(),
         }
     }
 
     fn touch(&mut self, from: usize, to: usize, now: u64) {
         for sector in from / SECTOR..to.div_ceil(SECTOR) {
-            self.marks[sector] = Mark {
+            self.marks[sector] = SectorState {
                 changed: now,
-                due: true,
+                dirty: true,
             };
         }
     }
@@ -129,10 +132,10 @@ impl Model {
         if end > self.length {
             self.touch(self.length, end, now);
         }
-        if end > self.length || end > self.media_length {
-            self.length_mark = Mark {
+        if end > self.length || end > self.durable_length {
+            self.length_mark = SectorState {
                 changed: now,
-                due: true,
+                dirty: true,
             };
         }
         self.touch(offset, end, now);
@@ -148,55 +151,59 @@ impl Model {
                 self.touch(tail.start, tail.end, now);
             }
             for sector in length.div_ceil(SECTOR)..SECTORS {
-                self.marks[sector].due = false;
+                self.marks[sector].dirty = false;
             }
             self.visible[length..].fill(0);
         }
         self.length = length;
-        self.length_mark = Mark {
+        self.length_mark = SectorState {
             changed: now,
-            due: true,
+            dirty: true,
         };
     }
 
-    /// A sync may have been under way when newer ones ended: what the media holds is never replaced
-    /// by older content.
+    /// Applies a successful fsync. Fsyncs can complete out of order, so an older version never
+    /// replaces a newer durable one.
     fn synced(&mut self, snapshot: &Snapshot, length: usize) {
         let Snapshot {
             visible,
             marks,
             length: mark,
         } = snapshot;
-        if mark.due
-            && mark.changed > self.held_length
+        if mark.dirty
+            && mark.changed > self.durable_length_version
             && !self.stranded.contains(&(SECTORS, mark.changed))
         {
             for sector in 0..SECTORS {
                 let keep = length.saturating_sub(sector * SECTOR).min(SECTOR);
-                self.media[sector * SECTOR + keep..(sector + 1) * SECTOR].fill(0);
+                self.durable_content[sector * SECTOR + keep..(sector + 1) * SECTOR].fill(0);
                 if keep == 0 {
-                    self.held[sector] = self.held[sector].max(mark.changed);
+                    self.durable_versions[sector] = self.durable_versions[sector].max(mark.changed);
                 }
             }
-            (self.media_length, self.held_length) = (length, mark.changed);
+            (self.durable_length, self.durable_length_version) = (length, mark.changed);
             if self.length_mark.changed == mark.changed {
-                self.length_mark.due = false;
+                self.length_mark.dirty = false;
             }
         }
-        for (sector, &Mark { changed, due }) in marks.iter().enumerate() {
-            if due && changed > self.held[sector] && !self.stranded.contains(&(sector, changed)) {
+        for (sector, &SectorState { changed, dirty }) in marks.iter().enumerate() {
+            if dirty
+                && changed > self.durable_versions[sector]
+                && !self.stranded.contains(&(sector, changed))
+            {
                 let bytes = sector * SECTOR..(sector + 1) * SECTOR;
-                self.media[bytes.clone()].copy_from_slice(&visible[bytes]);
-                self.held[sector] = changed;
+                self.durable_content[bytes.clone()].copy_from_slice(&visible[bytes]);
+                self.durable_versions[sector] = changed;
                 if self.marks[sector].changed == changed {
-                    self.marks[sector].due = false;
+                    self.marks[sector].dirty = false;
                 }
             }
         }
     }
 
-    /// Of the sectors (and of the length as sector [`SECTORS`]), those landed; what is seen of the
-    /// others is new, or old. Says whether any is.
+    /// Applies a failed fsync that persisted only the sectors in `landed`, where [`SECTORS`] stands
+    /// for the length. `seen` is the disk's visible content. Returns whether any other sector has
+    /// reverted to its old content.
     fn sync_failed(
         &mut self,
         snapshot: &Snapshot,
@@ -208,7 +215,7 @@ impl Model {
             let mut part = snapshot.clone();
             let marks = part.marks.iter_mut().chain([&mut part.length]);
             for (sector, mark) in marks.enumerate() {
-                mark.due &= landed.contains(&sector) == lands;
+                mark.dirty &= landed.contains(&sector) == lands;
             }
             part
         };
@@ -218,11 +225,11 @@ impl Model {
         for (sector, covered) in rest.marks.iter().enumerate() {
             let mark = self.marks[sector];
             let bytes = sector * SECTOR..((sector + 1) * SECTOR).min(self.length);
-            if covered.due
-                && mark.due
+            if covered.dirty
+                && mark.dirty
                 && mark.changed == covered.changed
                 && seen[bytes.clone()] != self.visible[bytes.clone()]
-                && seen[bytes.clone()] == self.media[bytes.clone()]
+                && seen[bytes.clone()] == self.durable_content[bytes.clone()]
             {
                 self.visible[bytes.clone()].copy_from_slice(&seen[bytes]);
                 dropped = true;
@@ -234,15 +241,15 @@ impl Model {
 
     fn strand(&mut self, snapshot: &Snapshot) {
         let marks = snapshot.marks.iter().chain([&snapshot.length]).enumerate();
-        for (sector, covered) in marks.filter(|(_, covered)| covered.due) {
-            let (held, mark) = match sector {
-                SECTORS => (self.held_length, &mut self.length_mark),
-                _ => (self.held[sector], &mut self.marks[sector]),
+        for (sector, covered) in marks.filter(|(_, covered)| covered.dirty) {
+            let (durable_versions, mark) = match sector {
+                SECTORS => (self.durable_length_version, &mut self.length_mark),
+                _ => (self.durable_versions[sector], &mut self.marks[sector]),
             };
             if mark.changed == covered.changed {
-                mark.due = false;
+                mark.dirty = false;
             }
-            if held < covered.changed {
+            if durable_versions < covered.changed {
                 self.stranded.insert((sector, covered.changed));
             }
         }
@@ -259,11 +266,11 @@ impl Model {
         )
     }
 
-    /// Whether a power loss may leave this.
+    /// Returns whether `content` is a legal result of a power loss.
     fn allows(&self, content: &[u8]) -> bool {
         let lengths = [
-            Some(self.media_length),
-            self.length_mark.due.then_some(self.length),
+            Some(self.durable_length),
+            self.length_mark.dirty.then_some(self.length),
         ];
         let sound = |(sector, bytes): (usize, &[u8])| {
             let start = sector * SECTOR;
@@ -272,14 +279,14 @@ impl Model {
                 expected[limit.saturating_sub(start).min(SECTOR)..].fill(0);
                 expected[..bytes.len()] == *bytes
             };
-            is(&self.media, content.len())
-                || (self.marks[sector].due && is(&self.visible, content.len()))
+            is(&self.durable_content, content.len())
+                || (self.marks[sector].dirty && is(&self.visible, content.len()))
         };
         lengths.contains(&Some(content.len())) && content.chunks(SECTOR).enumerate().all(sound)
     }
 }
 
-enum Open {
+enum PendingOp {
     Write {
         file: usize,
         offset: usize,
@@ -296,15 +303,15 @@ enum Open {
     },
 }
 
-/// What the random runs reached, so that none of them passes vacuously.
+/// Counts the cases that the random runs reach, so that the test cannot pass vacuously.
 #[derive(Default)]
-struct Reached {
+struct Coverage {
     stranded: Cell<u32>,
     landed: Cell<u32>,
     dropped: Cell<u32>,
     lost_after_a_good_sync: Cell<u32>,
     torn: Cell<u32>,
-    under_way: Cell<u32>,
+    in_flight: Cell<u32>,
     overlapping_syncs: Cell<u32>,
 }
 
@@ -313,20 +320,20 @@ fn count(cell: &Cell<u32>) {
 }
 
 fn name(file: usize) -> FileName {
-    FileName::new(["log", "promise"][file]).expect("a name")
+    FileName::new(["log", "promise"][file]).expect("a valid file name")
 }
 
-struct Bench {
+struct Harness {
     disk: Disk,
     models: [Model; 2],
-    open: Vec<(Ticket, Open)>,
+    open: Vec<(Ticket, PendingOp)>,
     choices: Seeded,
     now: u64,
-    /// A sync has succeeded since one failed.
+    /// Whether the latest fsync of each file succeeded.
     good_sync: [bool; 2],
 }
 
-impl Bench {
+impl Harness {
     fn submit(&mut self, step: &Step) {
         self.now += 1;
         let byte = u8::try_from(self.now % 255 + 1).expect("a byte");
@@ -339,7 +346,7 @@ impl Bench {
                         offset: offset as u64,
                         data: data.clone().into(),
                     },
-                    Open::Write { file, offset, data },
+                    PendingOp::Write { file, offset, data },
                 )
             }
             Step::Truncate { file, length } => (
@@ -347,13 +354,13 @@ impl Bench {
                     file: name(file),
                     length: length as u64,
                 },
-                Open::Truncate { file, length },
+                PendingOp::Truncate { file, length },
             ),
             Step::Sync { file } => {
                 let (snapshot, length) = self.models[file].snapshot();
                 (
                     DiskOp::Sync(name(file)),
-                    Open::Sync {
+                    PendingOp::Sync {
                         file,
                         snapshot,
                         length,
@@ -365,32 +372,36 @@ impl Bench {
         self.open.push((self.disk.submit(op), open));
     }
 
-    fn complete(&mut self, which: usize, fails: bool, reached: &Reached) {
+    fn complete(&mut self, which: usize, fails: bool, coverage: &Coverage) {
         if self.open.is_empty() {
             return;
         }
         let (ticket, open) = self.open.remove(which % self.open.len());
-        let fails = fails && matches!(open, Open::Sync { .. });
+        let fails = fails && matches!(open, PendingOp::Sync { .. });
         let fate = if fails {
             Fate::Fail(DiskError::Io)
         } else {
             Fate::Ok
         };
-        let completion = self.disk.complete(ticket, fate, &mut self.choices, NOBODY);
+        let completion = self
+            .disk
+            .complete(ticket, fate, &mut self.choices, FAULT_SITE);
         assert_eq!(completion.result.is_err(), fails);
         self.now += 1;
         match open {
-            Open::Write { file, offset, data } => self.models[file].write(offset, &data, self.now),
-            Open::Truncate { file, length } => self.models[file].truncate(length, self.now),
-            Open::Sync {
+            PendingOp::Write { file, offset, data } => {
+                self.models[file].write(offset, &data, self.now)
+            }
+            PendingOp::Truncate { file, length } => self.models[file].truncate(length, self.now),
+            PendingOp::Sync {
                 file,
                 snapshot,
                 length,
             } => {
                 if self.open.iter().any(
-                    |(_, other)| matches!(other, Open::Sync { file: other, .. } if *other == file),
+                    |(_, other)| matches!(other, PendingOp::Sync { file: other, .. } if *other == file),
                 ) {
-                    count(&reached.overlapping_syncs);
+                    count(&coverage.overlapping_syncs);
                 }
                 self.good_sync[file] = !fails;
                 if fails {
@@ -398,13 +409,13 @@ impl Bench {
                     if let Some(synced) = &completion.synced {
                         landed.extend(synced.sectors().iter().map(|(sector, _)| *sector as usize));
                         landed.extend(synced.length().map(|_| SECTORS));
-                        count(&reached.landed);
+                        count(&coverage.landed);
                     }
                     let seen = &self.disk.visible_image()[&name(file)];
                     if self.models[file].sync_failed(&snapshot, length, &landed, seen) {
-                        count(&reached.dropped);
+                        count(&coverage.dropped);
                     }
-                    count(&reached.stranded);
+                    count(&coverage.stranded);
                 } else {
                     self.models[file].synced(&snapshot, length);
                 }
@@ -417,62 +428,64 @@ impl Bench {
         for (file, model) in self.models.iter().enumerate() {
             prop_assert!(
                 visible[&name(file)] == model.visible[..model.length],
-                "what is seen of file {}",
+                "the visible content of file {} differs",
                 file
             );
-            let media = &durable[&name(file)];
+            let durable_content = &durable[&name(file)];
             prop_assert_eq!(
-                media.len(),
-                model.media_length,
-                "the durable length of file {}",
+                durable_content.len(),
+                model.durable_length,
+                "the durable length of file {} differs",
                 file
             );
-            let sector = media
+            let sector = durable_content
                 .iter()
-                .zip(&model.media)
+                .zip(&model.durable_content)
                 .position(|(disk, model)| disk != model)
                 .map(|at| at / SECTOR);
             prop_assert_eq!(
                 sector,
                 None,
-                "the media's content of file {} differs in this sector",
+                "the durable content of file {} differs in this sector",
                 file
             );
         }
         Ok(())
     }
 
-    /// Cuts the power, with operations still under way or after all have completed.
-    fn cut(mut self, drained: bool, reached: &Reached) -> Result<(), TestCaseError> {
+    /// Cuts the power and checks the result. With `drained`, all operations complete first.
+    fn check_power_loss(mut self, drained: bool, coverage: &Coverage) -> Result<(), TestCaseError> {
         while drained && !self.open.is_empty() {
-            self.complete(0, false, reached);
+            self.complete(0, false, coverage);
         }
         self.check()?;
         let before = self.disk.durable_image();
-        let report = self.disk.lose_power(Keep::Any, &mut self.choices, NOBODY);
+        let report = self
+            .disk
+            .lose_power(Keep::Any, &mut self.choices, FAULT_SITE);
         if report.torn_writes > 0 {
-            count(&reached.torn);
+            count(&coverage.torn);
         }
         let image = self.disk.durable_image();
         prop_assert_eq!(
             &image,
             &self.disk.visible_image(),
-            "what is seen after a power loss is what the media holds"
+            "visible and durable content differ after a power loss"
         );
-        for (file, held) in before {
+        for (file, durable_versions) in before {
             let content = &image[&file];
-            let mut told = held;
-            told.resize(content.len(), 0);
+            let mut reported = durable_versions;
+            reported.resize(content.len(), 0);
             for synced in report.survived.iter().filter(|synced| synced.file == file) {
                 for (index, bytes) in synced.sectors() {
                     let at = index as usize * SECTOR;
                     let end = content.len().min(at + SECTOR);
-                    told[at..end].copy_from_slice(&bytes[..end - at]);
+                    reported[at..end].copy_from_slice(&bytes[..end - at]);
                 }
             }
             prop_assert!(
-                told == *content,
-                "what is told of {} is what survived",
+                reported == *content,
+                "the reported surviving sectors of {} differ from its content",
                 file
             );
         }
@@ -481,25 +494,25 @@ impl Bench {
             if self.open.is_empty() {
                 prop_assert!(
                     model.allows(content),
-                    "file {} is neither what was durable nor what was written",
+                    "file {} has content that is neither durable nor dirty",
                     file
                 );
                 let stranded = (0..SECTORS).any(|sector| {
                     let bytes = sector * SECTOR
                         ..((sector + 1) * SECTOR).min(model.length).min(content.len());
-                    !model.marks[sector].due
+                    !model.marks[sector].dirty
                         && !bytes.is_empty()
                         && content[bytes.clone()] != model.visible[bytes]
                 });
                 if stranded && self.good_sync[file] {
-                    count(&reached.lost_after_a_good_sync);
+                    count(&coverage.lost_after_a_good_sync);
                 }
                 continue;
             }
-            count(&reached.under_way);
+            count(&coverage.in_flight);
             for (at, byte) in content.iter().enumerate() {
                 let landing = self.open.iter().any(|(_, open)| match open {
-                    Open::Write {
+                    PendingOp::Write {
                         file: other,
                         offset,
                         data,
@@ -507,8 +520,11 @@ impl Bench {
                     _ => false,
                 });
                 prop_assert!(
-                    *byte == 0 || *byte == model.media[at] || *byte == model.visible[at] || landing,
-                    "byte {} of file {}",
+                    *byte == 0
+                        || *byte == model.durable_content[at]
+                        || *byte == model.visible[at]
+                        || landing,
+                    "byte {} of file {} was never written",
                     at,
                     file
                 );
@@ -519,8 +535,8 @@ impl Bench {
 }
 
 #[test]
-fn the_media_hold_what_the_model_says_and_a_power_loss_keeps_what_it_allows() {
-    let reached = Reached::default();
+fn durable_content_and_power_loss_match_the_model() {
+    let coverage = Coverage::default();
     let config = Config {
         cases: 4000,
         failure_persistence: None,
@@ -536,7 +552,7 @@ fn the_media_hold_what_the_model_says_and_a_power_loss_keeps_what_it_allows() {
     let outcome = runner.run(&strategy, |(steps, seed, drained)| {
         let disk = Disk::formatted(&[(name(0), Vec::new()), (name(1), Vec::new())], 1 << 20);
         let models = [Model::new(), Model::new()];
-        let mut bench = Bench {
+        let mut harness = Harness {
             disk,
             models,
             open: Vec::new(),
@@ -546,33 +562,33 @@ fn the_media_hold_what_the_model_says_and_a_power_loss_keeps_what_it_allows() {
         };
         for step in &steps {
             match *step {
-                Step::Complete { which, fails } => bench.complete(which, fails, &reached),
-                _ => bench.submit(step),
+                Step::Complete { which, fails } => harness.complete(which, fails, &coverage),
+                _ => harness.submit(step),
             }
-            bench.check()?;
+            harness.check()?;
         }
-        bench.cut(drained, &reached)
+        harness.check_power_loss(drained, &coverage)
     });
     if let Err(failure) = outcome {
         panic!("{failure}");
     }
     for (what, times) in [
-        ("a sync failed", &reached.stranded),
-        ("a failed sync landed in part", &reached.landed),
-        ("what a failed sync covered was dropped", &reached.dropped),
+        ("an fsync failed", &coverage.stranded),
+        ("a failed fsync persisted some sectors", &coverage.landed),
+        ("a failed fsync reverted a sector", &coverage.dropped),
         (
-            "what a failed sync covered was lost though the next succeeded",
-            &reached.lost_after_a_good_sync,
+            "data from a failed fsync was lost after a later fsync succeeded",
+            &coverage.lost_after_a_good_sync,
         ),
-        ("a write was torn", &reached.torn),
-        ("operations were under way", &reached.under_way),
-        ("syncs overlapped", &reached.overlapping_syncs),
+        ("a write was torn", &coverage.torn),
+        ("operations were in flight", &coverage.in_flight),
+        ("fsyncs overlapped", &coverage.overlapping_syncs),
     ] {
         assert!(times.get() >= 100, "{what} only {} times", times.get());
     }
 }
 
-/// Operations on names: create, rename, remove, sync the directory, by indices of names.
+/// Generates a create, rename, remove or directory fsync, as a kind and two name indices.
 fn change() -> impl Strategy<Value = (u8, usize, usize)> {
     (0..8u8, 0..4usize, 0..4usize)
 }
@@ -585,11 +601,11 @@ proptest! {
         changes in prop::collection::vec(change(), 1..16),
         seed in any::<u64>(),
     ) {
-        let names = ["a", "b", "c", "d"].map(|text| FileName::new(text).expect("a name"));
+        let names = ["a", "b", "c", "d"].map(|text| FileName::new(text).expect("a valid file name"));
         let (mut disk, mut choices) = (Disk::formatted(&[], 1 << 20), Seeded::new(seed));
         let mut run = |disk: &mut Disk, op: DiskOp| {
             let ticket = disk.submit(op);
-            disk.complete(ticket, Fate::Ok, &mut choices, NOBODY).result.is_ok()
+            disk.complete(ticket, Fate::Ok, &mut choices, FAULT_SITE).result.is_ok()
         };
         let mut pairs = BTreeSet::new();
         let mut durable = BTreeSet::new();
@@ -625,15 +641,15 @@ proptest! {
         }
         prop_assert_eq!(&disk.durable_image(), &synced);
         let mut everything = disk.clone();
-        everything.lose_power(Keep::Everything, &mut choices, NOBODY);
+        everything.lose_power(Keep::Everything, &mut choices, FAULT_SITE);
         prop_assert_eq!(everything.durable_image(), disk.visible_image());
-        disk.lose_power(Keep::Any, &mut choices, NOBODY);
+        disk.lose_power(Keep::Any, &mut choices, FAULT_SITE);
         let left = disk.durable_image();
         let distinct: BTreeSet<_> = left.values().cloned().collect();
-        prop_assert_eq!(distinct.len(), left.len(), "a file has one name");
-        prop_assert!(durable.is_subset(&distinct), "a durable file that nobody removed is gone");
+        prop_assert_eq!(distinct.len(), left.len(), "a file has two names");
+        prop_assert!(durable.is_subset(&distinct), "a durable file vanished without a removal");
         for pair in left {
-            prop_assert!(pairs.contains(&pair), "{:?} was never so", pair);
+            prop_assert!(pairs.contains(&pair), "the name and content {:?} never existed together", pair);
         }
     }
 }

@@ -1,7 +1,7 @@
-//! The same operations on the simulated disk, without faults, and in a real folder: the same
-//! results, the same content.
+//! Runs the same operations on a fault-free simulated disk and in a real folder, and compares the
+//! results and the final content.
 //!
-//! What a sync does cannot be seen without a power loss; `disk_model.rs` looks at that.
+//! The effect of an fsync is visible only after a power loss, which `disk_model.rs` covers.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};
@@ -12,7 +12,7 @@ use synod_core::world::disk::{Disk, Fate};
 use synod_port::files::{DiskError, DiskOk, DiskOp, FileName};
 use synod_scenario::choices::{FaultAt, Seeded};
 
-/// A real folder behind the port.
+/// Performs [`DiskOp`]s in a real folder.
 struct Folder {
     root: tempfile::TempDir,
 }
@@ -26,7 +26,7 @@ impl Folder {
         self.try_perform(op).map_err(|error| match error.kind() {
             ErrorKind::NotFound => DiskError::NotFound,
             ErrorKind::AlreadyExists => DiskError::Exists,
-            _ => panic!("the folder fails: {error}"),
+            _ => panic!("unexpected I/O error: {error}"),
         })
     }
 
@@ -46,7 +46,7 @@ impl Folder {
                 return Ok(DiskOk::Names(
                     names
                         .iter()
-                        .map(|text| FileName::new(text).expect("a name"))
+                        .map(|text| FileName::new(text).expect("a valid file name"))
                         .collect(),
                 ));
             }
@@ -80,21 +80,21 @@ impl Folder {
 
     fn content(&self) -> Vec<(FileName, Vec<u8>)> {
         let Ok(DiskOk::Names(names)) = self.perform(&DiskOp::List) else {
-            panic!("a folder can be listed")
+            panic!("listing the folder failed")
         };
         names
             .into_iter()
-            .map(|name| (name, fs::read(self.path(name)).expect("it is there")))
+            .map(|name| (name, fs::read(self.path(name)).expect("the path exists")))
             .collect()
     }
 }
 
 fn file() -> impl Strategy<Value = FileName> {
     prop::sample::select(vec!["log-1", "log-2", "promise", "tmp"])
-        .prop_map(|name| FileName::new(name).expect("a name"))
+        .prop_map(|name| FileName::new(name).expect("a valid file name"))
 }
 
-/// Places around the borders of sectors, and anywhere.
+/// Generates offsets, half of them at or next to a sector boundary.
 fn offset() -> impl Strategy<Value = u64> {
     prop_oneof![
         (0..6u64, 0..3u64).prop_map(|(sector, near)| (sector * 512 + near).saturating_sub(1)),
@@ -141,7 +141,7 @@ proptest! {
     })]
 
     #[test]
-    fn a_disk_without_faults_is_a_folder(operations in prop::collection::vec(operation(), 1..60)) {
+    fn fault_free_disk_matches_a_folder(operations in prop::collection::vec(operation(), 1..60)) {
         let folder = Folder { root: tempfile::tempdir().expect("a temporary folder") };
         let (mut disk, mut choices) = (Disk::formatted(&[], 1 << 30), Seeded::new(0));
         for operation in &operations {
@@ -153,6 +153,6 @@ proptest! {
         prop_assert_eq!(&content, &folder.content());
         disk.kill(&mut choices, FaultAt::nobody(0));
         let content: Vec<_> = disk.visible_image().into_iter().collect();
-        prop_assert_eq!(content, folder.content(), "a kill changes nothing that is complete");
+        prop_assert_eq!(content, folder.content(), "a kill must not undo completed writes");
     }
 }

@@ -1,26 +1,25 @@
-//! The folders that sweeps write: which stay, what is in them, and how a sweep goes on from one.
+//! Tests the result folders of sweeps: retention, contents, resuming, merging and output paths.
 
 #![cfg(target_os = "linux")]
 
-use crate::command::{folder, refused, run, run_with};
+use crate::command::{assert_rejected, folder, run, run_with};
 
-/// Old sweeps go, and those that somebody named do not.
 #[test]
-fn folders_of_old_sweeps() {
-    let place = folder();
-    let at = place.path();
+fn retention_removes_old_folders_but_not_those_with_custom_names() {
+    let temp = folder();
+    let at = temp.path();
     let sweep = |rest: &str| {
         let made = run(
             at,
             &format!("sweep smoke/healthy-3 --seeds 0..1 --jobs 1 {rest}"),
         );
-        assert_eq!(made.status, Some(0), "{}", made.said);
-        made.said
+        assert_eq!(made.status, Some(0), "{}", made.stderr);
+        made.stderr
     };
     let runs = at.join("target/synod");
     let left = || {
-        let entries = std::fs::read_dir(&runs).expect("there are some");
-        let names = entries.map(|entry| entry.expect("it can be read").file_name());
+        let entries = std::fs::read_dir(&runs).expect("the sweeps created the folder");
+        let names = entries.map(|entry| entry.expect("the path is readable").file_name());
         let mut names: Vec<String> = names
             .map(|name| name.to_string_lossy().into_owned())
             .collect();
@@ -35,13 +34,22 @@ fn folders_of_old_sweeps() {
     assert_eq!(sweep("--out target/synod/mine"), "");
     assert_eq!(left().len(), 3, "{:?}", left());
     assert_eq!(sweep("--keep-runs 0"), "");
-    assert_eq!(left().len(), 5, "and the link: {:?}", left());
-    let said = sweep("-v --keep-runs 3");
-    assert!(
-        said.contains("removed target/synod/20200101-000000-1"),
-        "{said}"
+    assert_eq!(
+        left().len(),
+        5,
+        "expected four folders and the link: {:?}",
+        left()
     );
-    assert_eq!(sweep("--keep-runs 2"), "", "it is told to who asks");
+    let stderr = sweep("-v --keep-runs 3");
+    assert!(
+        stderr.contains("removed target/synod/20200101-000000-1"),
+        "{stderr}"
+    );
+    assert_eq!(
+        sweep("--keep-runs 2"),
+        "",
+        "removals are reported only with -v"
+    );
     let left = left();
     assert!(
         !left.iter().any(|name| name.starts_with("2020")),
@@ -50,31 +58,31 @@ fn folders_of_old_sweeps() {
     assert_eq!(
         left.len(),
         4,
-        "two, the one that was named, the link: {left:?}"
+        "expected two recent folders, `mine` and the link: {left:?}"
     );
-    let latest = std::fs::read_link(runs.join("latest")).expect("it is a link");
+    let latest = std::fs::read_link(runs.join("latest")).expect("`latest` is a symbolic link");
     assert!(runs.join(latest).join("results.jsonl").is_file());
 }
 
-/// Days since 1970 in UTC.
+/// Returns the number of days since 1970 in UTC.
 #[expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,
-    reason = "the command reads the day as well"
+    reason = "the nightly profile depends on the real date"
 )]
 fn days() -> u64 {
     let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    since.expect("it is later").as_secs() / 86_400
+    since.expect("the clock is past 1970").as_secs() / 86_400
 }
 
-/// A night's seeds hang on the day alone, and are told and kept.
 #[test]
-fn seeds_of_a_night() {
-    let place = folder();
-    let at = place.path();
-    let kept = || {
-        let text = std::fs::read_to_string(at.join("out/run.json")).expect("it was written");
-        let info: serde_json::Value = serde_json::from_str(&text).expect("it is JSON");
+fn nightly_seeds_derive_from_the_date_and_are_printed_and_recorded() {
+    let temp = folder();
+    let at = temp.path();
+    let recorded = || {
+        let text =
+            std::fs::read_to_string(at.join("out/run.json")).expect("the command wrote the file");
+        let info: serde_json::Value = serde_json::from_str(&text).expect("valid JSON");
         info["seeds"].clone()
     };
     let nightly = "sweep smoke/healthy-3 --profile nightly --jobs 1 --out out";
@@ -84,80 +92,92 @@ fn seeds_of_a_night() {
         return;
     }
     let (start, end) = (today * 100_000_000, (today + 1) * 100_000_000);
-    let told = format!("smoke/healthy-3, seeds {start}..{end}; its base is the day in UTC");
-    assert_eq!(night.said.lines().next(), Some(told.as_str()));
-    assert_eq!(kept(), serde_json::json!({"start": start, "end": end}));
+    let expected = format!(
+        "smoke/healthy-3, seeds {start}..{end}; the seed range is derived from today's date in UTC"
+    );
+    assert_eq!(night.stderr.lines().next(), Some(expected.as_str()));
+    assert_eq!(recorded(), serde_json::json!({"start": start, "end": end}));
     let given = run(at, &format!("{nightly} --seeds 3..5"));
-    assert_eq!((given.status, given.said.as_str()), (Some(0), ""));
-    assert_eq!(kept(), serde_json::json!({"start": 3, "end": 5}));
+    assert_eq!((given.status, given.stderr.as_str()), (Some(0), ""));
+    assert_eq!(recorded(), serde_json::json!({"start": 3, "end": 5}));
 }
 
-/// A reproducer is there in whole or not at all, and what to paste is said all the same.
+/// A reproducer is written completely or not at all.
 #[test]
-fn reproducers_that_find_no_space() {
-    let place = folder();
-    let at = place.path();
+fn full_disk_leaves_no_partial_reproducer_and_still_prints_the_replay_command() {
+    let temp = folder();
+    let at = temp.path();
     let sweep =
         "sweep smoke/healthy-3 --bug commit-bound-inclusive --seeds 0..1 --shrink 0 --jobs 1";
-    let well = run(at, &format!("{sweep} --out well"));
-    assert_eq!(well.status, Some(1), "{}", well.said);
-    let mut failures = std::fs::read_dir(at.join("well/failures")).expect("it failed");
+    let normal = run(at, &format!("{sweep} --out well"));
+    assert_eq!(normal.status, Some(1), "{}", normal.stderr);
+    let mut failures =
+        std::fs::read_dir(at.join("well/failures")).expect("the sweep recorded a failure");
     let fingerprint = failures
         .next()
-        .expect("one")
-        .expect("it can be read")
+        .expect("the sweep recorded a failure")
+        .expect("the path is readable")
         .file_name();
-    let kept = at.join("full/failures").join(fingerprint);
-    std::fs::create_dir_all(&kept).expect("it can be made");
-    std::os::unix::fs::symlink("/dev/full", kept.join("repro.toml.part")).expect("a link");
+    let recorded = at.join("full/failures").join(fingerprint);
+    std::fs::create_dir_all(&recorded).expect("the folder can be created");
+    std::os::unix::fs::symlink("/dev/full", recorded.join("repro.toml.part"))
+        .expect("the link can be created");
     let full = run(at, &format!("{sweep} --out full"));
-    assert_eq!(full.status, Some(70), "{}", full.said);
-    assert!(full.said.contains("No space left"), "{}", full.said);
+    assert_eq!(full.status, Some(70), "{}", full.stderr);
+    assert!(full.stderr.contains("No space left"), "{}", full.stderr);
     let again = "replay smoke/healthy-3 --seed 0 --bug commit-bound-inclusive";
-    assert!(full.said.contains(again), "{}", full.said);
-    assert_eq!(std::fs::read_dir(kept).expect("it is there").count(), 0);
-}
-
-/// What a CI's page says can be pasted where the sweep ran.
-#[test]
-fn commands_of_a_junit_file() {
-    let place = folder();
-    let at = place.path();
-    let sweep =
-        "sweep smoke/healthy-3 --bug commit-bound-inclusive --seeds 0..1 --shrink 0 --jobs 1";
-    let pasted = |file: &str| {
-        let text = std::fs::read_to_string(at.join(file)).expect("it was written");
-        let line = text.lines().find(|line| line.contains(" replay "));
-        let line = line.expect("it says what to paste").to_owned();
-        let words = line.split(" replay ").nth(1).expect("there is more");
-        let again = run(at, &format!("replay {words}"));
-        assert_eq!(again.status, Some(1), "{line}: {}", again.said);
-    };
-    let made = run(at, &format!("{sweep} --out some/where --junit beside.xml"));
-    assert_eq!(made.status, Some(1), "{}", made.said);
-    pasted("some/where/junit.xml");
-    pasted("beside.xml");
-    let gone_on = run(at, "sweep --resume some/where --junit beside.xml");
-    assert_eq!(gone_on.status, Some(1), "{}", gone_on.said);
-    pasted("some/where/junit.xml");
-    pasted("beside.xml");
-    assert!(
-        gone_on.said.contains("replay some/where/failures/"),
-        "{}",
-        gone_on.said
+    assert!(full.stderr.contains(again), "{}", full.stderr);
+    assert_eq!(
+        std::fs::read_dir(recorded)
+            .expect("the path exists")
+            .count(),
+        0
     );
 }
 
-/// A sweep that goes on is as it was begun: what is typed beside is refused, and what a CI sets for
-/// all sweeps is passed over.
 #[test]
-fn options_of_a_sweep_that_goes_on() {
-    let place = folder();
-    let at = place.path();
-    std::fs::write(at.join("known.toml"), "").expect("it can be written");
-    let begun = run(at, "sweep smoke/healthy-3 --seeds 0..2 --jobs 1 --out out");
-    assert_eq!(begun.status, Some(0), "{}", begun.said);
-    let results = || std::fs::read_to_string(at.join("out/results.jsonl")).expect("reads");
+fn replay_commands_in_junit_files_work_from_the_working_directory() {
+    let temp = folder();
+    let at = temp.path();
+    let sweep =
+        "sweep smoke/healthy-3 --bug commit-bound-inclusive --seeds 0..1 --shrink 0 --jobs 1";
+    let assert_command_replays = |file: &str| {
+        let text = std::fs::read_to_string(at.join(file)).expect("the command wrote the file");
+        let line = text.lines().find(|line| line.contains(" replay "));
+        let line = line.expect("the file has a replay command").to_owned();
+        let words = line
+            .split(" replay ")
+            .nth(1)
+            .expect("the command has arguments");
+        let again = run(at, &format!("replay {words}"));
+        assert_eq!(again.status, Some(1), "{line}: {}", again.stderr);
+    };
+    let made = run(at, &format!("{sweep} --out some/where --junit beside.xml"));
+    assert_eq!(made.status, Some(1), "{}", made.stderr);
+    assert_command_replays("some/where/junit.xml");
+    assert_command_replays("beside.xml");
+    let resumed = run(at, "sweep --resume some/where --junit beside.xml");
+    assert_eq!(resumed.status, Some(1), "{}", resumed.stderr);
+    assert_command_replays("some/where/junit.xml");
+    assert_command_replays("beside.xml");
+    assert!(
+        resumed.stderr.contains("replay some/where/failures/"),
+        "{}",
+        resumed.stderr
+    );
+}
+
+/// A resumed sweep keeps its original settings. Environment variables are ignored, not rejected,
+/// because a CI system sets them for every sweep.
+#[test]
+fn resume_rejects_setting_flags_and_ignores_environment_variables() {
+    let temp = folder();
+    let at = temp.path();
+    std::fs::write(at.join("known.toml"), "").expect("the file is writable");
+    let first = run(at, "sweep smoke/healthy-3 --seeds 0..2 --jobs 1 --out out");
+    assert_eq!(first.status, Some(0), "{}", first.stderr);
+    let results =
+        || std::fs::read_to_string(at.join("out/results.jsonl")).expect("the path is readable");
     let before = results();
     let variables = [
         ("SYNOD_KNOWN", "known.toml"),
@@ -169,28 +189,28 @@ fn options_of_a_sweep_that_goes_on() {
         ("SYNOD_SHRINK", "1"),
     ];
     let resume = ["sweep", "--resume", "out", "--jobs", "1"];
-    let gone_on = run_with(at, &resume, &variables);
-    assert_eq!((gone_on.status, gone_on.said.as_str()), (Some(0), ""));
+    let resumed = run_with(at, &resume, &variables);
+    assert_eq!((resumed.status, resumed.stderr.as_str()), (Some(0), ""));
     assert_eq!(results(), before);
-    for typed in [
+    for flags in [
         "--seeds 0..3",
         "--known known.toml",
         "--bug x",
         "--strategy random",
         "--beyond-contract",
     ] {
-        let option = typed.split(' ').next().expect("a word");
-        let refusal = format!("leave {option} out");
-        refused(
-            &run(at, &format!("sweep --resume out {typed}")),
+        let option = flags.split(' ').next().expect("a word");
+        let refusal = format!("remove {option}, or start a new sweep");
+        assert_rejected(
+            &run(at, &format!("sweep --resume out {flags}")),
             2,
             &[&refusal],
         );
     }
-    refused(
+    assert_rejected(
         &run(at, "sweep smoke/healthy-3 --resume out"),
         2,
-        &["leave scenarios out"],
+        &["remove scenarios, or start a new sweep"],
     );
 }
 
@@ -206,12 +226,12 @@ expect = { value = { key = "k", is = "<script>x</script>" }, within = "1s" }
 
 #[test]
 fn no_command_overwrites_its_input() {
-    let place = folder();
-    let at = place.path();
+    let temp = folder();
+    let at = temp.path();
     let history = r#"{"process":0,"type":"invoke","f":"read","value":null}"#;
     let top = "format = 1\ntitle = 't'\nwhy = 'w'\nextends = 'base.toml'\n";
-    std::fs::create_dir_all(at.join("scenarios")).expect("writes");
-    std::fs::create_dir_all(at.join("points/x")).expect("writes");
+    std::fs::create_dir_all(at.join("scenarios")).expect("the path is writable");
+    std::fs::create_dir_all(at.join("points/x")).expect("the path is writable");
     for (name, text) in [
         ("scenarios/base.toml", HOSTILE),
         ("scenarios/top.toml", top),
@@ -219,16 +239,17 @@ fn no_command_overwrites_its_input() {
         ("h.jsonl", history),
         ("known.toml", ""),
     ] {
-        std::fs::write(at.join(name), text).expect("writes");
+        std::fs::write(at.join(name), text).expect("the path is writable");
     }
-    std::os::unix::fs::symlink("h.jsonl", at.join("soft")).expect("links");
-    std::fs::hard_link(at.join("h.jsonl"), at.join("hard")).expect("links");
+    std::os::unix::fs::symlink("h.jsonl", at.join("soft")).expect("the link can be created");
+    std::fs::hard_link(at.join("h.jsonl"), at.join("hard")).expect("the link can be created");
     assert_eq!(run(at, "replay top --seed 0 --out run").status, Some(1));
     let swept = run(at, "sweep top --seeds 0..1 --shrink 0 --out swept");
-    assert_eq!(swept.status, Some(1), "{}", swept.said);
-    std::fs::create_dir(at.join("copy")).expect("writes");
+    assert_eq!(swept.status, Some(1), "{}", swept.stderr);
+    std::fs::create_dir(at.join("copy")).expect("the path is writable");
     for name in ["run.json", "results.jsonl"] {
-        std::fs::hard_link(at.join("swept").join(name), at.join("copy").join(name)).expect("links");
+        std::fs::hard_link(at.join("swept").join(name), at.join("copy").join(name))
+            .expect("the link can be created");
     }
     for (words, input) in [
         (
@@ -286,10 +307,10 @@ fn no_command_overwrites_its_input() {
         ),
         ("merge swept -o copy", "swept/results.jsonl"),
     ] {
-        let before = std::fs::read(at.join(input)).expect("reads");
-        refused(&run(at, words), 2, &["would overwrite the input"]);
+        let before = std::fs::read(at.join(input)).expect("the path is readable");
+        assert_rejected(&run(at, words), 2, &["would overwrite the input"]);
         assert_eq!(
-            std::fs::read(at.join(input)).expect("reads"),
+            std::fs::read(at.join(input)).expect("the path is readable"),
             before,
             "{words}"
         );
@@ -298,21 +319,21 @@ fn no_command_overwrites_its_input() {
         "sweep --resume swept --junit swept/results.jsonl",
         "sweep top --seeds 0..1 --junit both --track ./both",
     ] {
-        refused(&run(at, words), 2, &["would both write"]);
+        assert_rejected(&run(at, words), 2, &["would both write"]);
     }
     let own = run(at, "sweep --resume swept --junit swept/junit.xml");
-    assert_eq!(own.status, Some(1), "{}", own.said);
+    assert_eq!(own.status, Some(1), "{}", own.stderr);
 }
 
 #[test]
 fn unusable_outputs_are_refused_before_any_work() {
-    let place = folder();
-    let at = place.path();
-    std::fs::write(at.join("file"), "not a line of --track").expect("writes");
-    std::fs::create_dir_all(at.join("taken/summary.md")).expect("writes");
+    let temp = folder();
+    let at = temp.path();
+    std::fs::write(at.join("file"), "not a valid --track file").expect("the path is writable");
+    std::fs::create_dir_all(at.join("taken/summary.md")).expect("the path is writable");
     let swept = run(at, "sweep smoke/healthy-3 --seeds 0..1 --out swept");
-    assert_eq!(swept.status, Some(0), "{}", swept.said);
-    // These sweeps would outlast the timeout of `run`.
+    assert_eq!(swept.status, Some(0), "{}", swept.stderr);
+    // These sweeps would exceed the timeout of `run`.
     for (words, named) in [
         ("sweep --time 1h --out file", "--out file"),
         ("sweep --time 1h --out file/below", "--out file/below"),
@@ -339,28 +360,28 @@ fn unusable_outputs_are_refused_before_any_work() {
         ("triage swept --out file", "--out file"),
         ("merge swept --out file", "--out file"),
     ] {
-        refused(&run(at, words), 2, &[named]);
+        assert_rejected(&run(at, words), 2, &[named]);
     }
     let github = [("GITHUB_ACTIONS", "true"), ("GITHUB_STEP_SUMMARY", "no/x")];
     let sweep = run_with(at, &["sweep", "--time", "1h"], &github);
-    refused(&sweep, 2, &["GITHUB_STEP_SUMMARY no/x"]);
+    assert_rejected(&sweep, 2, &["GITHUB_STEP_SUMMARY no/x"]);
     assert_eq!(
-        std::fs::read_dir(at).expect("reads").count(),
+        std::fs::read_dir(at).expect("the path is readable").count(),
         3,
-        "nothing is left behind"
+        "a rejected command must create no files"
     );
 }
 
 #[test]
-fn user_text_issues_no_workflow_command() {
-    let place = folder();
-    let at = place.path();
-    std::fs::write(at.join("hostile.toml"), HOSTILE).expect("writes");
+fn user_text_cannot_issue_github_workflow_commands() {
+    let temp = folder();
+    let at = temp.path();
+    std::fs::write(at.join("hostile.toml"), HOSTILE).expect("the path is writable");
     std::fs::write(
         at.join("broken.toml"),
         "format = 1\n##[error]x\ny = ##[error]x",
     )
-    .expect("writes");
+    .expect("the path is writable");
     let github = [
         ("GITHUB_ACTIONS", "true"),
         ("GITHUB_STEP_SUMMARY", "step.md"),
@@ -373,8 +394,8 @@ fn user_text_issues_no_workflow_command() {
         ("triage out", 0),
         ("triage out --format jsonl", 0),
     ] {
-        let answer = run_with(at, &words.split(' ').collect::<Vec<_>>(), &github);
-        let log = answer.data + &answer.said;
+        let result = run_with(at, &words.split(' ').collect::<Vec<_>>(), &github);
+        let log = result.stdout + &result.stderr;
         assert!(log.contains(r"##\u005berror]"), "{words}: {log}");
         let is_command = |line: &&str| line.trim_start().starts_with("::") || line.contains("##[");
         let commands: Vec<&str> = log.split(['\n', '\r']).filter(is_command).collect();
@@ -386,7 +407,7 @@ fn user_text_issues_no_workflow_command() {
         );
     }
     for file in ["step.md", "out/summary.md"] {
-        let text = std::fs::read_to_string(at.join(file)).expect("reads");
+        let text = std::fs::read_to_string(at.join(file)).expect("the path is readable");
         assert!(
             text.contains("&lt;script&gt;") && !text.contains('<'),
             "{text}"
@@ -396,11 +417,12 @@ fn user_text_issues_no_workflow_command() {
 
 #[test]
 fn merge_reports_what_the_readable_shards_found() {
-    let place = folder();
-    let at = place.path();
-    let read = |file: &str| std::fs::read_to_string(at.join(file)).expect("it was written");
-    std::fs::write(at.join("bad.toml"), HOSTILE).expect("writes");
-    std::fs::create_dir(at.join("lost+found")).expect("writes");
+    let temp = folder();
+    let at = temp.path();
+    let read =
+        |file: &str| std::fs::read_to_string(at.join(file)).expect("the command wrote the file");
+    std::fs::write(at.join("bad.toml"), HOSTILE).expect("the path is writable");
+    std::fs::create_dir(at.join("lost+found")).expect("the path is writable");
     for (name, scenario) in [("bad", "bad.toml"), ("good", "smoke/healthy-3")] {
         for shard in 1..=2 {
             let options = format!("--seeds 0..4 --shrink 0 --shard {shard}/2 --out {name}{shard}");
@@ -413,16 +435,16 @@ fn merge_reports_what_the_readable_shards_found() {
         }
     }
     let merge = |paths: &str, status, parts: &[&str]| {
-        std::fs::write(at.join("step.md"), "").expect("writes");
+        std::fs::write(at.join("step.md"), "").expect("the path is writable");
         let words = format!("merge {paths} -o whole");
         let github = [
             ("GITHUB_ACTIONS", "true"),
             ("GITHUB_STEP_SUMMARY", "step.md"),
         ];
         let merged = run_with(at, &words.split(' ').collect::<Vec<_>>(), &github);
-        assert_eq!(merged.status, Some(status), "{paths}: {}", merged.said);
+        assert_eq!(merged.status, Some(status), "{paths}: {}", merged.stderr);
         for part in parts {
-            assert!(merged.said.contains(part), "{paths}: {}", merged.said);
+            assert!(merged.stderr.contains(part), "{paths}: {}", merged.stderr);
         }
         assert_eq!(read("step.md"), read("whole/summary.md"));
     };
@@ -436,16 +458,20 @@ fn merge_reports_what_the_readable_shards_found() {
     assert!(read("whole/junit.xml").contains("errors=\"1\""));
     assert!(read("step.md").contains("shards are missing: 1/2"));
     let completed = run(at, "sweep --resume whole");
-    assert!(completed.data.contains("4 pass"), "{}", completed.data);
-    std::fs::write(at.join("bad2/results.jsonl"), "").expect("writes");
+    assert!(completed.stdout.contains("4 pass"), "{}", completed.stdout);
+    std::fs::write(at.join("bad2/results.jsonl"), "").expect("the path is writable");
     merge(
         "bad1 bad2",
         1,
         &["skipped bad2", "shards are missing: 2/2", "Reproduce with"],
     );
-    assert!(run(at, "triage whole").data.contains("synod-fingerprint: "));
-    refused(&run(at, "merge lost+found -o whole"), 2, &["run.json"]);
-    refused(
+    assert!(
+        run(at, "triage whole")
+            .stdout
+            .contains("synod-fingerprint: ")
+    );
+    assert_rejected(&run(at, "merge lost+found -o whole"), 2, &["run.json"]);
+    assert_rejected(
         &run(at, "merge bad1 good2 -o whole"),
         2,
         &["not of the same sweep"],

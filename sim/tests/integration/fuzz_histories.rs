@@ -1,9 +1,11 @@
-//! Whatever bytes come in as a history: an error or an answer, never a panic. The same entry as the
-//! targets in `fuzz/`.
+//! Fuzzes the history readers and checkers: any input gives an error or a verdict, never a panic.
+//! The tests use the same entry points as the targets in `fuzz/`.
 //!
-//! `SYNOD_FUZZ_INPUTS=5000000 cargo test --release --test fuzz_histories generations --
-//! --nocapture` damages the small histories that many times, and goes on with what was damaged as
-//! long as it is still a history.
+//! For a longer run, set the number of inputs:
+//!
+//! ```text
+//! SYNOD_FUZZ_INPUTS=5000000 cargo test --release --test integration evolving_corpus -- --nocapture
+//! ```
 
 use std::fs;
 use std::path::Path;
@@ -20,9 +22,9 @@ use synod_linearizability::history::jsonl;
 use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
-use crate::damage::{damage, damaged};
+use crate::damage::{mutate, mutation};
 
-/// What is put into a history.
+/// The tokens that mutations insert.
 const PIECES: &[&str] = &[
     "null",
     "nil",
@@ -57,7 +59,7 @@ const BUDGET: Budget = Budget {
     bytes: 1 << 18,
 };
 
-fn digest(bytes: &[u8]) {
+fn read_and_check(bytes: &[u8]) {
     for data_type in [
         DataType::Mutex,
         DataType::Set,
@@ -88,23 +90,23 @@ fn digest(bytes: &[u8]) {
                 );
             }
             let mut written = Vec::new();
-            jsonl::write(&history, &mut written).expect("memory takes everything");
+            jsonl::write(&history, &mut written).expect("writing to a vector cannot fail");
         }
     }
 }
 
-/// The small histories beside this file.
+/// Returns the files under `tests/histories` that are smaller than 4 KiB.
 fn seeds() -> Vec<Vec<u8>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories");
     let mut files: Vec<_> = ["linearizable", "not-linearizable", "invalid"]
         .iter()
-        .flat_map(|verdict| fs::read_dir(folder.join(verdict)).expect("the folder is there"))
-        .map(|entry| entry.expect("it can be listed").path())
+        .flat_map(|verdict| fs::read_dir(folder.join(verdict)).expect("the folder exists"))
+        .map(|entry| entry.expect("the path is readable").path())
         .collect();
     files.sort();
     let seeds: Vec<Vec<u8>> = files
         .iter()
-        .map(|file| fs::read(file).expect("it can be read"))
+        .map(|file| fs::read(file).expect("the path is readable"))
         .filter(|bytes| bytes.len() < 4096)
         .collect();
     assert!(seeds.len() > 30);
@@ -112,7 +114,7 @@ fn seeds() -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn damaged_histories() {
+fn mutated_histories_never_panic() {
     let seeds = seeds();
     let mut runner = proptest::test_runner::TestRunner::new(ProptestConfig {
         failure_persistence: None,
@@ -120,13 +122,13 @@ fn damaged_histories() {
     });
     let inputs = (
         any::<prop::sample::Index>(),
-        prop::collection::vec(damage(PIECES), 0..6),
+        prop::collection::vec(mutation(PIECES), 0..6),
     );
-    let tried = runner.run(&inputs, |(seed, damages)| {
-        let bytes = damages
+    let tried = runner.run(&inputs, |(seed, mutations)| {
+        let bytes = mutations
             .iter()
-            .fold(seeds[seed.index(seeds.len())].clone(), damaged);
-        digest(&bytes);
+            .fold(seeds[seed.index(seeds.len())].clone(), mutate);
+        read_and_check(&bytes);
         Ok(())
     });
     if let Err(error) = tried {
@@ -141,28 +143,29 @@ proptest! {
     })]
 
     #[test]
-    fn any_bytes(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        digest(&bytes);
+    fn arbitrary_bytes_never_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
+        read_and_check(&bytes);
     }
 
     #[test]
-    fn any_forms(
+    fn arbitrary_edn_tokens_never_panic(
         text in r##"(INFO jepsen - )?[0-3]? ?(:(invoke|ok|fail|info|read|write|cas|nil)|[\[\]{}()"#_\\;,]|[0-9]{1,3}|nil|[ \n]){0,40}"##,
     ) {
-        digest(text.as_bytes());
+        read_and_check(text.as_bytes());
     }
 }
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "how long to go on is no part of a run"
+    reason = "the variables configure the test, not a simulation"
 )]
-fn number_from_outside(name: &str) -> Option<u64> {
+fn env_number(name: &str) -> Option<u64> {
     std::env::var(name).ok()?.parse().ok()
 }
 
+/// A mutated input that still parses joins the corpus, so mutations accumulate.
 #[test]
-fn generations_of_damage() {
+fn evolving_corpus_never_panics() {
     use rand_chacha::ChaCha8Rng;
     use rand_chacha::rand_core::{Rng, SeedableRng};
 
@@ -172,10 +175,10 @@ fn generations_of_damage() {
                           :index :slot :error :mismatch :saw \"time\": \"slot\": \"index\": \
                           \"saw\": \"mismatch\":true, \"type\":\"info\", \"process\": \"key\": \
                           [null,1] 18446744073709551615 281474976710655 65535";
-    let inputs = number_from_outside("SYNOD_FUZZ_INPUTS").unwrap_or(5_000);
-    let mut rng = ChaCha8Rng::seed_from_u64(number_from_outside("SYNOD_FUZZ_SEED").unwrap_or(0));
+    let inputs = env_number("SYNOD_FUZZ_INPUTS").unwrap_or(5_000);
+    let mut rng = ChaCha8Rng::seed_from_u64(env_number("SYNOD_FUZZ_SEED").unwrap_or(0));
     let mut below = |count: usize| {
-        usize::try_from(rng.next_u64() % count.max(1) as u64).expect("it is below a usize")
+        usize::try_from(rng.next_u64() % count.max(1) as u64).expect("the bound is a usize")
     };
     let tokens: Vec<&str> = TOKENS
         .split(' ')
@@ -198,7 +201,7 @@ fn generations_of_damage() {
                 0 => _ = bytes.splice(from..from, tokens[below(tokens.len())].bytes()),
                 1 => _ = bytes.splice(from..to.min(from + 8), tokens[below(tokens.len())].bytes()),
                 2 if from < bytes.len() => {
-                    bytes[from] = u8::try_from(below(256)).expect("it is below 256")
+                    bytes[from] = u8::try_from(below(256)).expect("the bound is 256")
                 }
                 3 => _ = bytes.drain(from..to.min(from + 1 + below(16))),
                 4 if !lines.is_empty() => {
@@ -214,7 +217,7 @@ fn generations_of_damage() {
                     bytes = lines.concat();
                 }
                 7 => bytes.extend_from_slice(&pool[below(kept)]),
-                // A digit becomes another: another value, time or process.
+                // Change one digit, and so a value, a time or a process.
                 _ => {
                     let digits: Vec<usize> = (0..bytes.len())
                         .filter(|at| bytes[*at].is_ascii_digit())
@@ -227,7 +230,7 @@ fn generations_of_damage() {
             }
         }
         bytes.truncate(8192);
-        digest(&bytes);
+        read_and_check(&bytes);
         if [Model::Register, Model::KeyValue]
             .iter()
             .any(|model| read(&bytes[..], Format::Auto, *model).is_ok())
@@ -241,6 +244,6 @@ fn generations_of_damage() {
             }
         }
     }
-    eprintln!("{inputs} inputs, {histories} of them histories");
+    eprintln!("{inputs} inputs, {histories} of them valid histories");
     assert!(histories > 0);
 }

@@ -1,5 +1,5 @@
-//! Whatever text comes in as a scenario or a reproducer: it is refused with a place, or it draws a
-//! plan that its own reproducer brings back and that can be run; never a panic.
+//! Fuzzes the scenario loader. Any text is either rejected with a source location, or yields a plan
+//! that round-trips through its reproducer and runs without a panic.
 
 use proptest::prelude::*;
 use proptest::sample::Index;
@@ -15,13 +15,13 @@ use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
 
-use crate::damage::{damage, damaged};
+use crate::damage::{mutate, mutation};
 
-/// One in so many of what can be run is run, for so many events.
+/// One in this many valid scenarios is run, for at most [`EVENTS`] events.
 const RUN_ONE_IN: u32 = 20;
 const EVENTS: u64 = 5_000;
 
-/// What is put into a scenario.
+/// The tokens that mutations insert.
 const PIECES: &[&str] = &[
     "",
     "0",
@@ -114,30 +114,37 @@ const PIECES: &[&str] = &[
     "{ shape = \"exponential\", mean = \"1ms\", max = \"9ms\" }",
 ];
 
-/// What is nowhere in a file has the file for its place, and all else a line and a column.
-fn has_place(said: &str) -> bool {
-    const NOWHERE: &[&str] = &[
+/// Returns whether an error has a line number. An error about the whole file needs only its name.
+fn has_location(message: &str) -> bool {
+    const WHOLE_FILE_ERRORS: &[&str] = &[
         "error: the key `",
-        "error: nobody asks anything",
-        "error: damage beyond the redundancy budget",
+        "error: the scenario has no client operations",
+        "error: corruption exceeds the fault budget",
     ];
-    let Some((_, place)) = said.split_once("--> scenarios/x.toml") else {
+    let Some((_, place)) = message.split_once("--> scenarios/x.toml") else {
         return false;
     };
     let is_numbered = place
         .strip_prefix(':')
         .is_some_and(|line| line.starts_with(|first: char| first.is_ascii_digit()));
-    is_numbered || NOWHERE.iter().any(|nowhere| said.starts_with(nowhere))
+    is_numbered
+        || WHOLE_FILE_ERRORS
+            .iter()
+            .any(|prefix| message.starts_with(prefix))
 }
 
-/// Refused with a place, or a plan that comes back from what is written of it.
+/// Returns the plan of a valid scenario, after checking that it round-trips. For an invalid
+/// scenario, checks that each error has a location.
 fn read(text: &str, names: &Names, seed: u64) -> Option<Plan> {
     let scenario = match parse("x", text, &[], names) {
         Ok(scenario) => scenario,
         Err(error) => {
             assert!(!error.problems().is_empty());
-            for said in error.to_string().split("\n\n") {
-                assert!(has_place(said), "no place in:\n{said}\nof:\n{text}");
+            for message in error.to_string().split("\n\n") {
+                assert!(
+                    has_location(message),
+                    "error without a location:\n{message}\ninput:\n{text}"
+                );
             }
             return None;
         }
@@ -150,7 +157,7 @@ fn read(text: &str, names: &Names, seed: u64) -> Option<Plan> {
     let plan = draw(&scenario, seed);
     let written = to_toml(&plan, &repro);
     let again = parse("x", &written, &[], names)
-        .unwrap_or_else(|error| panic!("{error}\nin what was written of:\n{text}"));
+        .unwrap_or_else(|error| panic!("{error}\nin the reproducer written for:\n{text}"));
     assert_eq!(
         draw(&again, seed).without_lines(),
         plan.clone().without_lines(),
@@ -159,11 +166,12 @@ fn read(text: &str, names: &Names, seed: u64) -> Option<Plan> {
     Some(plan)
 }
 
-/// Scenarios of the library, and what was written of a drawn one.
+/// Returns the initial corpus: the built-in scenarios and two generated reproducers.
 fn seeds() -> Vec<Vec<u8>> {
     let names = names();
     let drawn = |name: &&str| {
-        let scenario = parse(name, text_of(name), &[], &names).expect("the library is good");
+        let scenario =
+            parse(name, text_of(name), &[], &names).expect("a built-in scenario is valid");
         let repro = Repro {
             seed: 7,
             ..Repro::default()
@@ -180,11 +188,11 @@ fn seeds() -> Vec<Vec<u8>> {
 
 fn text_of(name: &str) -> &'static str {
     let file = embedded::files().iter().find(|(file, _)| *file == name);
-    file.expect("it is in the library").1
+    file.expect("the scenario is built in").1
 }
 
 #[test]
-fn damaged_scenarios() {
+fn mutated_scenarios_are_rejected_or_round_trip_and_run() {
     let (seeds, names) = (seeds(), names());
     let mut runner = TestRunner::new(ProptestConfig {
         failure_persistence: None,
@@ -192,22 +200,22 @@ fn damaged_scenarios() {
     });
     let inputs = (
         any::<Index>(),
-        prop::collection::vec(damage(PIECES), 0..4),
+        prop::collection::vec(mutation(PIECES), 0..4),
         any::<u64>(),
     );
-    let good = std::cell::Cell::new(0u32);
-    let tried = runner.run(&inputs, |(file, damages, seed)| {
+    let valid = std::cell::Cell::new(0u32);
+    let tried = runner.run(&inputs, |(file, mutations, seed)| {
         let bytes = seeds[file.index(seeds.len())].clone();
-        let bytes = damages.iter().fold(bytes, damaged);
+        let bytes = mutations.iter().fold(bytes, mutate);
         if let Some(mut plan) = read(&String::from_utf8_lossy(&bytes), &names, seed) {
-            good.set(good.get() + 1);
-            if good.get().is_multiple_of(RUN_ONE_IN) {
+            valid.set(valid.get() + 1);
+            if valid.get().is_multiple_of(RUN_ONE_IN) {
                 plan.end.events = plan.end.events.min(EVENTS);
                 let record = run(&RunSpec::new(plan)).record;
                 let ends_well = !matches!(record.verdict, Verdict::Panic | Verdict::Lost);
                 assert!(
                     ends_well,
-                    "{record:?}\nof:\n{}",
+                    "{record:?}\ninput:\n{}",
                     String::from_utf8_lossy(&bytes)
                 );
             }
@@ -217,6 +225,10 @@ fn damaged_scenarios() {
     if let Err(error) = tried {
         panic!("{error}");
     }
-    // Damage that always breaks the TOML itself would test the parser of TOML.
-    assert!(good.get() > 1_000, "{} of 4,000 are scenarios", good.get());
+    // If most mutations broke the syntax, this would test only the TOML parser.
+    assert!(
+        valid.get() > 1_000,
+        "only {} of 4,000 inputs are valid",
+        valid.get()
+    );
 }

@@ -1,7 +1,7 @@
-//! Recorded histories through the command's own entry: the ones beside this file, and the
-//! public collection with known verdicts, which is ignored by default.
+//! Tests `check-history` on the files in `tests/histories`, and on a public collection with known
+//! verdicts. The test of that collection is ignored by default.
 //!
-//! A file is named `<what>[.line-<n>].<model>.<kind>`; its folder is the verdict.
+//! A file is named `<description>[.line-<n>].<model>.<format>`. Its folder is the expected verdict.
 
 mod command;
 mod etcd;
@@ -37,7 +37,7 @@ fn model(name: &str) -> ModelArg {
         "set" => ModelArg::Set,
         "queue" => ModelArg::Queue,
         "multi-register" => ModelArg::MultiRegister,
-        other => panic!("{other} is no model"),
+        other => panic!("unknown model {other}"),
     }
 }
 
@@ -46,15 +46,19 @@ fn files(folder: &str) -> Vec<PathBuf> {
         .join("tests/histories")
         .join(folder);
     let mut files: Vec<PathBuf> = fs::read_dir(&folder)
-        .expect("the folder is there")
-        .map(|entry| entry.expect("it can be listed").path())
+        .expect("the folder exists")
+        .map(|entry| entry.expect("the path is readable").path())
         .collect();
     files.sort();
-    assert!(files.len() > 10, "{} holds histories", folder.display());
+    assert!(
+        files.len() > 10,
+        "{} has too few histories",
+        folder.display()
+    );
     files
 }
 
-/// The parts of a file's name, from the last on.
+/// Returns the dot-separated parts of a file name, last part first.
 fn parts(file: &Path) -> Vec<String> {
     let name = file
         .file_name()
@@ -64,7 +68,7 @@ fn parts(file: &Path) -> Vec<String> {
 }
 
 #[test]
-fn own_histories_get_their_verdicts() {
+fn fixtures_get_their_expected_verdicts() {
     for (folder, status) in [("linearizable", 0), ("not-linearizable", 1), ("invalid", 2)] {
         for file in files(folder) {
             let parts = parts(&file);
@@ -86,17 +90,17 @@ fn own_histories_get_their_verdicts() {
 }
 
 #[test]
-fn errors_name_the_line_that_the_file_is_named_after() {
+fn invalid_fixtures_report_the_expected_line() {
     for file in files("invalid") {
         let parts = parts(&file);
         let model = model(&parts[1]).model();
         let bytes = fs::read(&file).expect("the file can be read");
         let error = read(&bytes[..], Format::Auto, model)
-            .expect_err("it is no history")
+            .expect_err("the history must be invalid")
             .to_string();
         let line = parts[2]
             .strip_prefix("line-")
-            .expect("the name says which line");
+            .expect("the file name has a line number");
         assert!(
             error.starts_with(&format!("line {line}: "))
                 || line == "0" && error.contains("no operation"),
@@ -107,7 +111,7 @@ fn errors_name_the_line_that_the_file_is_named_after() {
 }
 
 #[test]
-fn what_does_not_exist_is_an_error_of_the_input() {
+fn missing_file_is_an_input_error() {
     assert_eq!(
         run(&args(
             Path::new("/does/not/exist"),
@@ -119,7 +123,7 @@ fn what_does_not_exist_is_an_error_of_the_input() {
 }
 
 #[test]
-fn a_budget_that_does_not_suffice_is_no_verdict() {
+fn exhausted_budget_gives_an_unknown_verdict() {
     use synod_linearizability::checker::budget::{Budget, Exhausted};
     use synod_linearizability::checker::check::{Verdict, check};
     let file = Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -147,7 +151,7 @@ fn a_budget_that_does_not_suffice_is_no_verdict() {
 }
 
 #[test]
-fn a_picture_is_drawn_of_what_is_not_linearizable() {
+fn violations_are_rendered_as_html() {
     let folder = tempfile::tempdir().expect("a folder for the picture");
     for file in files("not-linearizable") {
         let picture = folder.path().join("picture.html");
@@ -156,25 +160,25 @@ fn a_picture_is_drawn_of_what_is_not_linearizable() {
             ..args(&file, model(&parts(&file)[1]), InputArg::Auto)
         };
         assert_eq!(run(&args), 1);
-        let page = fs::read_to_string(&picture).expect("it was written");
+        let page = fs::read_to_string(&picture).expect("the command wrote the file");
         assert!(
             page.contains("\"explanation\":{\"operation\":") && page.ends_with("</html>\n"),
             "{}",
             file.display()
         );
-        fs::remove_file(picture).expect("it can be removed");
+        fs::remove_file(picture).expect("the file can be removed");
     }
 }
 
-/// Porcupine's test data is not part of this project. `SYNOD_HISTORIES` names a folder that holds it,
-/// with a `verdicts.tsv` of a header and rows of file, model, and `true` or `false`.
+/// Porcupine's test data is not part of this project. `SYNOD_HISTORIES` names a folder that holds
+/// it, with a `verdicts.tsv` of a header and rows of file, model, and `true` or `false`.
 #[test]
 #[ignore = "needs public histories: set SYNOD_HISTORIES to their folder and pass --ignored"]
 #[expect(
     clippy::disallowed_methods,
-    reason = "where the collection lies is no part of a run"
+    reason = "the variable configures the test, not a simulation"
 )]
-fn known_verdicts_come_out() {
+fn known_verdicts_are_reproduced() {
     let folder = std::env::var_os("SYNOD_HISTORIES").expect("SYNOD_HISTORIES names a folder");
     let folder = PathBuf::from(folder);
     let verdicts = fs::read_to_string(folder.join("verdicts.tsv"))
@@ -182,7 +186,7 @@ fn known_verdicts_come_out() {
     let mut count = 0;
     for line in verdicts.lines().skip(1) {
         let [file, name, linearizable] = line.split('\t').collect::<Vec<_>>()[..] else {
-            panic!("{line} is no verdict")
+            panic!("malformed row: {line}")
         };
         let status = if linearizable == "true" { 0 } else { 1 };
         for input in [InputArg::Jepsen, InputArg::Auto] {
@@ -195,5 +199,5 @@ fn known_verdicts_come_out() {
         count += 1;
     }
     assert!(count > 0, "{} has no verdicts", folder.display());
-    eprintln!("{count} known verdicts came out");
+    eprintln!("reproduced {count} known verdicts");
 }

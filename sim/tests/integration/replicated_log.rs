@@ -16,15 +16,16 @@ use synod_check::verdict::court::Court;
 use synod_core::run::{Checks, RunSpec, run_judged};
 use synod_scenario::plan::samples;
 
-/// The first replica decides alone, and sends the others its whole log; the third one may lose what comes late.
+/// A toy log in which r1 commits alone and sends its whole log to the others. Unless `CORRECT`, r3
+/// applies empty entries from index 20 on.
 #[derive(Clone)]
-struct Copied<const RIGHT: bool> {
+struct CopiedLog<const CORRECT: bool> {
     node: Node,
     others: Vec<Node>,
     log: Vec<Vec<u8>>,
 }
 
-impl<const RIGHT: bool> ReplicatedLog for Copied<RIGHT> {
+impl<const CORRECT: bool> ReplicatedLog for CopiedLog<CORRECT> {
     const NAME: &'static str = "copied";
     const KINDS: &'static [&'static str] = &["accept"];
     const PATIENCE: u32 = 3;
@@ -63,7 +64,7 @@ impl<const RIGHT: bool> ReplicatedLog for Copied<RIGHT> {
     }
 
     fn settle(&mut self, host: &mut Host) {
-        let applied = usize::try_from(host.applied()).expect("it is an index of the log");
+        let applied = usize::try_from(host.applied()).expect("a log index fits in a usize");
         if applied == self.log.len() {
             return;
         }
@@ -76,7 +77,7 @@ impl<const RIGHT: bool> ReplicatedLog for Copied<RIGHT> {
         }
         host.decided(self.log.len() as u64);
         for (entry, index) in self.log[applied..].iter().zip(applied..) {
-            let is_lost = !RIGHT && self.node == Node(2) && index >= 20;
+            let is_lost = !CORRECT && self.node == Node(2) && index >= 20;
             host.apply(if is_lost { &[] } else { &entry[..] }, Leaves::AtOnce);
         }
     }
@@ -90,7 +91,7 @@ impl<const RIGHT: bool> ReplicatedLog for Copied<RIGHT> {
     }
 }
 
-const OF_FACTS: [&str; 3] = ["agreement", "convergence", "prefix"];
+const EVENT_CHECKS: [&str; 3] = ["agreement", "convergence", "prefix"];
 
 fn record(subject: &'static dyn Subject, only: &[&str]) -> RunRecord {
     let spec = RunSpec {
@@ -103,21 +104,21 @@ fn record(subject: &'static dyn Subject, only: &[&str]) -> RunRecord {
 }
 
 #[test]
-fn what_a_replicated_log_applies_is_judged_without_a_line_of_its_own() {
-    let right = record(&Served::<Copied<true>>::SUBJECT, &OF_FACTS);
+fn applied_entries_are_checked_without_instrumentation() {
+    let right = record(&Served::<CopiedLog<true>>::SUBJECT, &EVENT_CHECKS);
     assert_eq!(right.verdict, Verdict::Pass, "{right:?}");
-    for check in OF_FACTS {
+    for check in EVENT_CHECKS {
         assert!(right.checks[check] > 0, "{check}: {:?}", right.checks);
     }
-    for check in OF_FACTS {
-        let wrong = record(&Served::<Copied<false>>::SUBJECT, &[check]);
+    for check in EVENT_CHECKS {
+        let wrong = record(&Served::<CopiedLog<false>>::SUBJECT, &[check]);
         assert_eq!(wrong.check.as_deref(), Some(check), "{:?}", wrong.message);
     }
 }
 
 #[test]
-fn what_it_declares_is_the_subjects() {
-    let subject = Served::<Copied<true>>::SUBJECT;
+fn subject_forwards_the_declarations_of_the_log() {
+    let subject = Served::<CopiedLog<true>>::SUBJECT;
     let setup = Setup {
         cluster: 1,
         replicas: 3,
@@ -130,9 +131,9 @@ fn what_it_declares_is_the_subjects() {
 }
 
 #[test]
-fn what_it_does_not_tell_is_not_judged() {
-    let unjudged: Vec<_> = Suite::unjudged(&Served::<Copied<true>>::SUBJECT).collect();
-    for check in OF_FACTS {
+fn checks_without_their_inputs_are_listed_as_skipped() {
+    let unjudged: Vec<_> = Suite::unjudged(&Served::<CopiedLog<true>>::SUBJECT).collect();
+    for check in EVENT_CHECKS {
         assert!(unjudged.iter().all(|(name, _)| *name != check), "{check}");
     }
     assert!(unjudged.contains(&("stability", "facts of ballots")));

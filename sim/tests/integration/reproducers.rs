@@ -1,9 +1,9 @@
-//! Reproducers that earlier builds shrunk still fail the check that they failed then.
+//! Shrunk reproducers from earlier builds still fail the same check.
 //!
-//! They are in `tests/reproducers/`, each with a planted bug, and were made with
-//! `synod sweep --bug NAME --seeds 0..3000 --max-fail 1` at the commit that added them. What they
-//! hang on is the engine's timing, so a change of the engine may end one: then say so in the change,
-//! and make it anew in the same way.
+//! Each file in `tests/reproducers/` has an injected bug, and was created with
+//! `synod sweep --bug NAME --seeds 0..3000 --max-fail 1`. Reproducers depend on the engine's
+//! timing. If an engine change makes one pass, regenerate it in the same way and say so in the
+//! commit.
 
 use std::path::PathBuf;
 
@@ -13,19 +13,19 @@ use synod_sweep::shelf;
 
 fn files() -> Vec<PathBuf> {
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/reproducers");
-    let entries = std::fs::read_dir(folder).expect("the folder is there");
+    let entries = std::fs::read_dir(folder).expect("the folder exists");
     let mut files: Vec<PathBuf> = entries
-        .map(|entry| entry.expect("it can be read").path())
+        .map(|entry| entry.expect("the path is readable").path())
         .collect();
     files.sort();
     files
 }
 
 #[test]
-fn a_reproducer_of_an_earlier_build_fails_as_it_did() {
+fn reproducers_from_earlier_builds_fail_the_same_check() {
     let settings = Settings::default();
-    let mut source = shelf::open(&settings).expect("the library can be read");
-    let mut others = Vec::new();
+    let mut source = shelf::open(&settings).expect("the scenario library loads");
+    let mut mismatches = Vec::new();
     let files = files();
     for file in &files {
         let item = Item {
@@ -36,18 +36,18 @@ fn a_reproducer_of_an_earlier_build_fails_as_it_did() {
         let report = execute(source.as_mut(), &settings, &item, &mut |_| ())
             .unwrap_or_else(|error| panic!("{}: {error}", file.display()));
         let record = report.line.record;
-        let origin = report.origin.expect("it is a reproducer");
+        let origin = report.origin.expect("the file is a reproducer");
         assert!(!origin.edited, "{}", file.display());
         let expected = origin.check;
         if !record.verdict.is_failure() || record.check != expected {
-            others.push(format!(
-                "{}: {expected:?} was expected, and it ended as {} {:?}",
+            mismatches.push(format!(
+                "{}: expected {expected:?}, got {} {:?}",
                 file.display(),
                 record.verdict.name(),
                 record.check
             ));
         }
     }
-    assert!(files.len() >= 10, "{} reproducers", files.len());
-    assert!(others.is_empty(), "{}", others.join("\n"));
+    assert!(files.len() >= 10, "only {} reproducers", files.len());
+    assert!(mismatches.is_empty(), "{}", mismatches.join("\n"));
 }

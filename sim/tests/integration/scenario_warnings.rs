@@ -1,4 +1,4 @@
-//! Each rule loads its scenario with one warning, and the scenario still runs and replays.
+//! Each scenario lint gives exactly one warning, and the scenario still runs and replays.
 
 use synod_core::glossary::names;
 use synod_core::run::{RunSpec, run};
@@ -23,16 +23,16 @@ fn load(body: &str) -> Loaded {
     found.unwrap_or_else(|error| panic!("{error}")).remove(0)
 }
 
-/// A scenario body, ` => `, and a part of its only warning. `;` stands for a line break.
+/// One case per line: a scenario body, ` => `, and part of its warning. `;` is a line break.
 const RULES: &str = "\
-[[step]];partition = 'ring' => `ring` cuts nothing in a cluster of 3
-nemesis.every = '200ms';[[nemesis.fault]];partition.shape.pick = ['halves', 'ring'] => `ring` cuts nothing
-cluster.replicas = 1;[[step]];partition = 'halves' => `halves` cuts nothing in a cluster of 1
+[[step]];partition = 'ring' => `ring` cuts no link in a cluster of 3
+nemesis.every = '200ms';[[nemesis.fault]];partition.shape.pick = ['halves', 'ring'] => `ring` cuts no link
+cluster.replicas = 1;[[step]];partition = 'halves' => `halves` cuts no link in a cluster of 1
 cluster.replicas = '1..5';[[step]];partition.shape.pick = ['halves', 'ring'] => no shape fits a cluster of 1
-[[step]];partition.groups = [['c1'], ['c2']] => a partition among clients
-[[step]];partition = { shape = 'hub', clients = 'half' } => does not assign clients
-[[step]];partition = { shape = 'hub', order = ['r1', 'r2', 'r3'], clients = ['c1'] } => does not assign clients
-workload.clients = '0..2';[[step]];partition = { shape = 'halves', clients = 'all' } => there may be none
+[[step]];partition.groups = [['c1'], ['c2']] => the partition separates only clients
+[[step]];partition = { shape = 'hub', clients = 'half' } => `clients` is ignored by this kind of partition
+[[step]];partition = { shape = 'hub', order = ['r1', 'r2', 'r3'], clients = ['c1'] } => `clients` is ignored by this kind of partition
+workload.clients = '0..2';[[step]];partition = { shape = 'halves', clients = 'all' } => the workload may have none
 [[step]];clog = { from = 'r1', to = 'r1' } => from a replica to itself
 [[step]];lose = { from = 'leader', to = 'leader' } => from a replica to itself
 [[step]];lose.rate = '0%' => `rate` is zero
@@ -42,27 +42,27 @@ workload.clients = '0..2';[[step]];partition = { shape = 'halves', clients = 'al
 [[step]];slow-link.by = '0s' => `by` is zero
 [[step]];slow-cpu = { replicas = 1, by = '0s' } => `by` is zero
 [[step]];clock-jump = { replicas = 1, by = '0s' } => `by` is zero
-[[step]];hold = '0s';pause = 'r1' => ends when it begins
-[[step]];at = '1ms';hold = '1s';bit-rot = 'r1' => `bit-rot` does not last
-[[step]];hold = '1s';sleep = '1ms' => a `hold` without a fault
-[[step]];resume = 'r1' => where nothing pauses
-[[step]];restart = 'r1' => where nothing is ever down
-[[step]];at = '20ms';sleep = '0s';[[step]];at = '10ms';sleep = '0s' => a step at 10ms behind one at 20ms
-[[step]];at = '2s';kill = 'r1' => a step after the heal
+[[step]];hold = '0s';pause = 'r1' => the fault's `hold` is zero
+[[step]];at = '1ms';hold = '1s';bit-rot = 'r1' => `bit-rot` is instantaneous
+[[step]];hold = '1s';sleep = '1ms' => `hold` is set on a step without a fault
+[[step]];resume = 'r1' => no fault pauses a replica
+[[step]];restart = 'r1' => no fault stops a replica
+[[step]];at = '20ms';sleep = '0s';[[step]];at = '10ms';sleep = '0s' => a step at 10ms follows a step at 20ms
+[[step]];at = '2s';kill = 'r1' => the step starts after the heal time
 cluster.replicas = 2;[[step]];kill = 'minority' => a cluster of 2 has no minority
-[[step]];bit-rot = 'last-holder' => the budget spares the last holder
+[[step]];bit-rot = 'last-holder' => the fault budget protects `last-holder`
 [[step]];kill = { replicas = 'r1', deaths = 2 } => during recovery only
-[[step]];kill = { replicas = 'r1', when = { sends = 'accept', file = 'log' } } => not about a file
-[[step]];bit-rot = { replicas = 1, files = 'wal' } => no file of this engine begins with `wal`
+[[step]];kill = { replicas = 'r1', when = { sends = 'accept', file = 'log' } } => the trigger does not involve a file
+[[step]];bit-rot = { replicas = 1, files = 'wal' } => no file of this engine starts with `wal`
 [[step]];delay = { kind = 'acept', by = '1ms' } => did you mean `accept`?
 [[step]];lose.kind = ['accept', 'promis'] => did you mean `promise`?
 checks.milestones = ['leader-change'] => did you mean `leader-changed`?
-engine.scrub = '0s';checks.milestones = ['damage-found'] => `damage-found` with scrub = 0
-workload.sticky = 9 => 9 sticky clients in a workload of 4
+engine.scrub = '0s';checks.milestones = ['damage-found'] => `damage-found` requires scrubbing
+workload.sticky = 9 => `sticky` is 9, but the workload has 4 clients
 workload.operations = 100;end.events = 150 => 100 operations do not fit in 150 events
-nemesis.every = '1s' => a nemesis without faults
-nemesis.every = '1s';[[nemesis.fault]];weight = 0;kill = 1 => a nemesis without faults
-[[override]];message = { from = 'r1', to = 'r2' } => an override that changes nothing
+nemesis.every = '1s' => the nemesis has no faults
+nemesis.every = '1s';[[nemesis.fault]];weight = 0;kill = 1 => the nemesis has no faults
+[[override]];message = { from = 'r1', to = 'r2' } => the override changes nothing
 [[override]];message = { from = 'r1', to = 'r2' };lost = true;delay = '1ms' => never arrives
 engine.segment = '4608B' => 4608B is replaced by 8KiB
 workload.value-size = '64KiB' => 64KiB is replaced by 4KiB
@@ -99,10 +99,13 @@ fn each_rule_warns_and_its_scenario_runs_and_replays() {
 }
 
 #[test]
-fn a_warning_names_its_file_and_line() {
+fn warning_names_its_file_and_line() {
     let loaded = load("[[step]]\nresume = 'r1'\n");
     let line = loaded.warnings[0].to_string();
-    assert!(line.starts_with("scenarios/x.toml:5: a `resume`"), "{line}");
+    assert!(
+        line.starts_with("scenarios/x.toml:5: `resume` is used"),
+        "{line}"
+    );
 }
 
 #[test]
@@ -119,7 +122,7 @@ fn effective_faults_and_drawn_values_get_no_warning() {
 }
 
 #[test]
-fn the_library_has_no_warnings() {
+fn built_in_scenarios_have_no_warnings() {
     let library = Library::open(None, &names()).expect("the library is built in");
     for name in library.names() {
         let found = library.load(name, &[]).expect("the library is valid");

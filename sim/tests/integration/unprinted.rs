@@ -1,5 +1,4 @@
-//! Data that cannot be written to standard output is no success, of any command; a reader that went
-//! away is none of our business.
+//! Every command fails if it cannot write to standard output, but ignores a closed pipe.
 
 #![cfg(target_os = "linux")]
 
@@ -7,14 +6,14 @@ use std::fs::File;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-/// The status of a command, and what it says on standard error.
+/// Runs `synod`, and returns its exit status and standard error.
 fn run(folder: &Path, words: &[&str], stdout: Stdio) -> (Option<i32>, String) {
     let done = Command::new(env!("CARGO_BIN_EXE_synod"))
         .args(words)
         .current_dir(folder)
         .stdout(stdout)
         .output()
-        .expect("it runs");
+        .expect("synod starts");
     (
         done.status.code(),
         String::from_utf8_lossy(&done.stderr).into_owned(),
@@ -22,11 +21,11 @@ fn run(folder: &Path, words: &[&str], stdout: Stdio) -> (Option<i32>, String) {
 }
 
 #[test]
-fn what_cannot_be_printed_is_told_by_the_status() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn full_stdout_exits_with_70_and_a_closed_pipe_is_ignored() {
+    let folder = tempfile::tempdir().expect("a folder can be created");
     let history = r#"{"process":0,"type":"invoke","f":"read","value":null}
 {"process":0,"type":"ok","f":"read","value":null}"#;
-    std::fs::write(folder.path().join("history.jsonl"), history).expect("writes");
+    std::fs::write(folder.path().join("history.jsonl"), history).expect("the path is writable");
     let seeds = ["smoke/healthy-3", "--seeds", "0..3", "--jobs", "1"];
     let sweep = |format| [&["sweep", "--format", format], &seeds[..]].concat();
     let commands = [
@@ -52,20 +51,20 @@ fn what_cannot_be_printed_is_told_by_the_status() {
         let full = File::options()
             .write(true)
             .open("/dev/full")
-            .expect("it is there");
-        let (status, said) = run(folder.path(), &words, full.into());
-        assert_eq!(status, Some(70), "{words:?}: {said}");
+            .expect("the device exists");
+        let (status, stderr) = run(folder.path(), &words, full.into());
+        assert_eq!(status, Some(70), "{words:?}: {stderr}");
         assert_eq!(
-            said.matches("No space left").count(),
+            stderr.matches("No space left").count(),
             1,
-            "{words:?}: {said}"
+            "{words:?}: {stderr}"
         );
         let (reader, gone) = std::io::pipe().expect("a pipe");
         drop(reader);
-        let (status, said) = run(folder.path(), &words, gone.into());
-        // Whether one run finds the bug is not what this is about.
+        let (status, stderr) = run(folder.path(), &words, gone.into());
+        // A hunt of one run may or may not find the bug.
         let usual = status == Some(0) || words[0] == "hunt" && status == Some(1);
-        assert!(usual, "{words:?}: {status:?}, {said}");
-        assert!(!said.contains("Broken pipe"), "{words:?}: {said}");
+        assert!(usual, "{words:?}: {status:?}, {stderr}");
+        assert!(!stderr.contains("Broken pipe"), "{words:?}: {stderr}");
     }
 }

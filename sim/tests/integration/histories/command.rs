@@ -5,15 +5,15 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 /// The exit status, and standard output followed by standard error.
-pub struct Answer {
+pub struct CommandOutput {
     pub status: i32,
     pub text: String,
 }
 
-impl Answer {
+impl CommandOutput {
     /// Asserts the status, and that the text contains each of `parts`.
     #[track_caller]
-    pub fn is(&self, status: i32, parts: &[&str]) -> &Self {
+    pub fn assert(&self, status: i32, parts: &[&str]) -> &Self {
         assert_eq!(self.status, status, "{}", self.text);
         for part in parts {
             assert!(self.text.contains(part), "no {part:?} in:\n{}", self.text);
@@ -22,22 +22,22 @@ impl Answer {
     }
 
     #[track_caller]
-    pub fn has_no_warning(&self) {
+    pub fn assert_no_warning(&self) {
         assert!(!self.text.contains("warning"), "{}", self.text);
     }
 }
 
 /// Checks `history` from standard input. `options` starts with the model.
-pub fn check(history: impl AsRef<[u8]>, options: &str) -> Answer {
+pub fn check(history: impl AsRef<[u8]>, options: &str) -> CommandOutput {
     run(Path::new("-"), history.as_ref(), options)
 }
 
 /// Checks the file or folder at `path`.
-pub fn check_path(path: &Path, options: &str) -> Answer {
+pub fn check_path(path: &Path, options: &str) -> CommandOutput {
     run(path, &[], options)
 }
 
-fn run(path: &Path, input: &[u8], options: &str) -> Answer {
+fn run(path: &Path, input: &[u8], options: &str) -> CommandOutput {
     let mut child = Command::new(env!("CARGO_BIN_EXE_synod"))
         .arg("check-history")
         .arg(path)
@@ -51,7 +51,7 @@ fn run(path: &Path, input: &[u8], options: &str) -> Answer {
     // The command may stop reading at an error.
     let _ = child.stdin.take().expect("stdin is piped").write_all(input);
     let output = child.wait_with_output().expect("synod ends");
-    Answer {
+    CommandOutput {
         status: output.status.code().expect("synod was not killed"),
         text: String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
     }

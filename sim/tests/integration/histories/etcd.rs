@@ -1,10 +1,10 @@
-//! Reports of etcd's robustness tests.
+//! Tests `check-history` on the report format of etcd's robustness tests.
 
 use std::fs;
 
 use serde_json::{Value, json};
 
-use super::command::{Answer, check, check_path};
+use super::command::{CommandOutput, check, check_path};
 
 type Exchange = (Value, Value);
 
@@ -77,7 +77,7 @@ fn render(at: usize, (input, output): &Exchange) -> String {
 }
 
 /// Checks requests that run one after another.
-fn sequence(exchanges: &[Exchange]) -> Answer {
+fn sequence(exchanges: &[Exchange]) -> CommandOutput {
     check(
         exchanges
             .iter()
@@ -91,18 +91,18 @@ fn sequence(exchanges: &[Exchange]) -> Answer {
 #[test]
 fn stale_and_lost_puts_are_found() {
     let [one, two] = [put("a", "1", 2), put("a", "2", 3)];
-    sequence(&[one.clone(), two.clone(), get(&[("a", "2", 3)])]).is(0, &["key by key"]);
-    sequence(&[one.clone(), two.clone(), get(&[("a", "1", 2)])]).is(1, &[]);
-    sequence(&[one.clone(), get(&[])]).is(1, &[]);
+    sequence(&[one.clone(), two.clone(), get(&[("a", "2", 3)])]).assert(0, &["key by key"]);
+    sequence(&[one.clone(), two.clone(), get(&[("a", "1", 2)])]).assert(1, &[]);
+    sequence(&[one.clone(), get(&[])]).assert(1, &[]);
     let old = range(json!({"Start": "a", "Revision": 2}), &[("a", "1", 2)]);
-    sequence(&[one, two, old]).is(0, &[]);
+    sequence(&[one, two, old]).assert(0, &[]);
 }
 
 #[test]
-fn a_request_with_an_error_may_take_effect_later() {
-    sequence(&[timed_out(put("a", "1", 0)), get(&[]), get(&[("a", "1", 2)])]).is(0, &[]);
-    sequence(&[timed_out(put("a", "1", 0)), get(&[("a", "1", 2)]), get(&[])]).is(1, &[]);
-    sequence(&[timed_out(put("a", "1", 0))]).is(4, &[]);
+fn request_with_an_error_may_take_effect_later() {
+    sequence(&[timed_out(put("a", "1", 0)), get(&[]), get(&[("a", "1", 2)])]).assert(0, &[]);
+    sequence(&[timed_out(put("a", "1", 0)), get(&[("a", "1", 2)]), get(&[])]).assert(1, &[]);
+    sequence(&[timed_out(put("a", "1", 0))]).assert(4, &[]);
 }
 
 #[test]
@@ -116,42 +116,42 @@ fn conditions_on_revisions_are_checked() {
         (3, true, 1),
         (0, false, 1),
     ] {
-        sequence(&[&start[..], &[put_if(expected, "3", failure, 4)]].concat()).is(status, &[]);
+        sequence(&[&start[..], &[put_if(expected, "3", failure, 4)]].concat()).assert(status, &[]);
     }
     // The value is unchanged, but its revision is not.
-    sequence(&[put("a", "1", 2), put("a", "1", 3), put_if(2, "3", true, 3)]).is(0, &[]);
+    sequence(&[put("a", "1", 2), put("a", "1", 3), put_if(2, "3", true, 3)]).assert(0, &[]);
 }
 
 #[test]
-fn a_list_omits_only_missing_keys_and_those_past_its_limit() {
+fn list_omits_only_missing_keys_and_those_past_its_limit() {
     let list = |options: Value, found| {
         sequence(&[put("a", "1", 2), put("b", "2", 3), range(options, found)])
     };
-    list(json!({"Start": "a", "End": "c"}), &[("a", "1", 2)]).is(1, &["on key \"b\""]);
-    list(json!({"Start": "a", "End": "\0"}), &[("a", "1", 2)]).is(1, &[]);
-    list(json!({"Start": "a", "End": "b"}), &[("a", "1", 2)]).is(0, &[]);
+    list(json!({"Start": "a", "End": "c"}), &[("a", "1", 2)]).assert(1, &["on key \"b\""]);
+    list(json!({"Start": "a", "End": "\0"}), &[("a", "1", 2)]).assert(1, &[]);
+    list(json!({"Start": "a", "End": "b"}), &[("a", "1", 2)]).assert(0, &[]);
     list(
         json!({"Start": "a", "End": "c", "Limit": 1}),
         &[("a", "1", 2)],
     )
-    .is(0, &[]);
+    .assert(0, &[]);
     list(
         json!({"Start": "a", "End": "c", "Limit": 1}),
         &[("b", "2", 3)],
     )
-    .is(1, &[]);
+    .assert(1, &[]);
     list(
         json!({"Start": "a", "End": "c", "KeysOnly": true}),
         &[("a", "", 2), ("b", "", 3)],
     )
-    .is(0, &[]);
+    .assert(0, &[]);
 }
 
 #[test]
 fn deletes_and_revoked_leases_remove_keys() {
-    sequence(&[put("a", "1", 2), delete(1), delete(0), get(&[])]).is(0, &[]);
-    sequence(&[put("a", "1", 2), delete(0)]).is(1, &[]);
-    sequence(&[put("a", "1", 2), delete(1), delete(1)]).is(1, &[]);
+    sequence(&[put("a", "1", 2), delete(1), delete(0), get(&[])]).assert(0, &[]);
+    sequence(&[put("a", "1", 2), delete(0)]).assert(1, &[]);
+    sequence(&[put("a", "1", 2), delete(1), delete(1)]).assert(1, &[]);
     let leased = txn(
         Value::Null,
         json!([put_step("a", "1", 5)]),
@@ -165,12 +165,12 @@ fn deletes_and_revoked_leases_remove_keys() {
             json!({"Revision": 3}),
         )
     };
-    sequence(&[leased.clone(), revoke(5), get(&[])]).is(0, &[]);
-    sequence(&[leased, revoke(6), get(&[])]).is(1, &[]);
+    sequence(&[leased.clone(), revoke(5), get(&[])]).assert(0, &[]);
+    sequence(&[leased, revoke(6), get(&[])]).assert(1, &[]);
 }
 
 #[test]
-fn a_long_value_equals_its_hash() {
+fn long_value_equals_its_hash() {
     let read = |hash: u32| {
         let (request, mut response) = get(&[("a", "", 2)]);
         response["Range"]["KVs"][0]["Value"] = json!({"Hash": hash});
@@ -179,40 +179,41 @@ fn a_long_value_equals_its_hash() {
             (request, response),
         ])
     };
-    read(0x048f_ff90).is(0, &[]);
-    read(0x048f_ff91).is(1, &[]);
+    read(0x048f_ff90).assert(0, &[]);
+    read(0x048f_ff91).assert(1, &[]);
 }
 
 #[test]
-fn a_report_folder_is_one_history() {
-    let report = tempfile::tempdir().expect("a folder");
+fn report_folder_is_one_history() {
+    let report = tempfile::tempdir().expect("a folder can be created");
     let write = |client: usize, text: String| {
         let folder = report.path().join(format!("client-{client}"));
-        fs::create_dir_all(&folder).expect("creates");
-        fs::write(folder.join("operations.json"), text).expect("writes");
+        fs::create_dir_all(&folder).expect("the folder can be created");
+        fs::write(folder.join("operations.json"), text).expect("the path is writable");
         folder.join("operations.json")
     };
     write(0, render(0, &put("a", "1", 2)));
     let reader = write(1, render(1, &get(&[("a", "1", 2)])));
-    check_path(report.path(), "kv").is(0, &["2 operations"]);
-    check_path(&reader, "kv").is(2, &["name the whole report"]);
-    check_path(report.path(), "register").is(2, &["--model kv"]);
+    check_path(report.path(), "kv").assert(0, &["2 operations"]);
+    check_path(&reader, "kv").assert(2, &["pass the whole report"]);
+    check_path(report.path(), "register").assert(2, &["--model kv"]);
     write(2, render(2, &get(&[])));
-    check_path(report.path(), "kv").is(1, &["process client-2/2"]);
+    check_path(report.path(), "kv").assert(1, &["process client-2/2"]);
     let stale = write(2, render(2, &get(&[]))[..50].into());
-    check_path(report.path(), "kv").is(2, &["client-2", "cut off"]);
+    check_path(report.path(), "kv").assert(2, &["client-2", "cut off"]);
 
     let picture = format!("kv --picture {}", reader.display());
-    check_path(report.path(), &picture).is(2, &["would overwrite the input"]);
+    check_path(report.path(), &picture).assert(2, &["would overwrite the input"]);
 
     write(2, render(2, &get(&[])));
     let rename = |from: &str, to: &str| {
-        fs::rename(stale.with_file_name(from), stale.with_file_name(to)).expect("renames");
+        fs::rename(stale.with_file_name(from), stale.with_file_name(to))
+            .expect("the file can be renamed");
     };
     rename("operations.json", "operations.json.gz");
-    check_path(report.path(), "kv").is(1, &["process client-2/2"]);
+    check_path(report.path(), "kv").assert(1, &["process client-2/2"]);
     rename("operations.json.gz", "operations.json.part");
-    check_path(report.path(), "kv").is(2, &["client-2/operations.json"]);
+    check_path(report.path(), "kv").assert(2, &["client-2/operations.json"]);
     rename("operations.json.part", "watch.json");
-    check_path(report.path(), "kv").is(0, &["2 operations"]);
+    check_path(report.path(), "kv").assert(0, &["2 operations"]);
 }

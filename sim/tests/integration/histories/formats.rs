@@ -99,7 +99,7 @@ impl State {
     }
 }
 
-/// A run with overlapping operations, refusals and timeouts. A faulty one loses updates.
+/// Generates a run with overlapping operations, failures and timeouts. A faulty run loses updates.
 fn generate(data_type: DataType, is_keyed: bool, is_faulty: bool, seed: u64) -> Vec<Operation> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut below = |bound: u64| rng.next_u64() % bound;
@@ -110,7 +110,7 @@ fn generate(data_type: DataType, is_keyed: bool, is_faulty: bool, seed: u64) -> 
         let key = is_keyed.then(|| 7 + below(2));
         let state = states.entry(key).or_default();
         let before = state.clone();
-        // Only an operation with a fixed shape shows that pairs are tuples, so each run starts with one.
+        // Start with a fixed-shape operation, from which the reader can infer `[key value]` tuples.
         let (f, argument, result) =
             state.step(data_type, if at == 0 { 3 } else { below(4) }, below(3));
         let (kind, error) = match below(10) {
@@ -144,7 +144,7 @@ fn generate(data_type: DataType, is_keyed: bool, is_faulty: bool, seed: u64) -> 
     run
 }
 
-/// The events of a run as Jepsen's operation maps, in the order of their times.
+/// Returns the events of a run as Jepsen operation maps, in time order.
 fn events(run: &[Operation]) -> Vec<Value> {
     let mut events = BTreeMap::new();
     for operation in run {
@@ -192,7 +192,7 @@ fn columns(event: &Value) -> String {
     names.map(|name| edn(&event[name]))[..count].join("\t")
 }
 
-/// The formats in which keys are `[key value]` tuples.
+/// Renders a run in each format that writes keys as `[key value]` tuples.
 fn jepsen_formats(run: &[Operation]) -> Vec<(&'static str, Vec<u8>)> {
     let events = events(run);
     let lines = |render: &dyn Fn(&Value) -> String| -> String {
@@ -263,7 +263,7 @@ fn jepsen_formats(run: &[Operation]) -> Vec<(&'static str, Vec<u8>)> {
     formats
 }
 
-/// The formats in which a key has a field of its own.
+/// Renders a run in each format that has a separate field for the key.
 fn keyed_formats(run: &[Operation]) -> Vec<(&'static str, Vec<u8>)> {
     let mut events = events(run);
     for event in events.iter_mut().filter(|_| run[0].key.is_some()) {
@@ -315,7 +315,7 @@ fn is_linearizable(options: &ReadOptions, name: &str, bytes: &[u8]) -> bool {
 }
 
 #[test]
-fn a_run_has_one_verdict_in_every_format() {
+fn run_has_the_same_verdict_in_every_format() {
     for &data_type in DataType::ALL {
         for is_keyed in [true, false] {
             if data_type == DataType::KeyValue && !is_keyed {

@@ -1,11 +1,11 @@
-//! Ordinary files, damaged files, and the warnings about conventions.
+//! Tests `check-history` on common and malformed files, and its warnings about conventions.
 
 use std::io::Write;
 
 use super::command::check;
 
-/// Renders `process type f value` rows as history.txt, history.edn and JSON lines. A fifth column is
-/// an error.
+/// Renders `process type f value` rows as history.txt, history.edn and JSON lines. A fifth column
+/// is an error.
 fn in_each_format(rows: &[&str]) -> [String; 3] {
     let mut texts = [const { String::new() }; 3];
     for row in rows {
@@ -46,13 +46,13 @@ const STALE: [&str; 6] = [
 ];
 
 #[test]
-fn a_failed_cas_is_a_mismatch_only_on_request_and_without_an_error() {
+fn failed_cas_is_a_mismatch_only_on_request_and_without_an_error() {
     for text in in_each_format(&[WRITE[0], WRITE[1], "1 invoke cas [1,2]", "1 fail cas [1,2]"]) {
-        check(&text, "register").is(0, &["warning", "`--failed-cas mismatch`"]);
-        check(&text, "register --failed-cas mismatch").is(1, &[]);
+        check(&text, "register").assert(0, &["warning", "`--failed-cas mismatch`"]);
+        check(&text, "register --failed-cas mismatch").assert(1, &[]);
         check(&text, "register --failed-cas no-effect")
-            .is(0, &[])
-            .has_no_warning();
+            .assert(0, &[])
+            .assert_no_warning();
     }
     for text in in_each_format(&[
         WRITE[0],
@@ -60,24 +60,24 @@ fn a_failed_cas_is_a_mismatch_only_on_request_and_without_an_error() {
         "1 invoke cas [1,2]",
         "1 fail cas [1,2] no-leader",
     ]) {
-        check(&text, "register").is(0, &[]).has_no_warning();
-        check(&text, "register --failed-cas mismatch").is(0, &[]);
+        check(&text, "register").assert(0, &[]).assert_no_warning();
+        check(&text, "register --failed-cas mismatch").assert(0, &[]);
     }
 }
 
 #[test]
-fn a_verdict_that_rests_on_nil_names_the_flag() {
+fn verdict_that_depends_on_nil_names_the_flag() {
     let lost = [WRITE[0], WRITE[1], "1 invoke read nil", "1 ok read nil"];
     for text in in_each_format(&lost) {
-        check(&text, "register").is(1, &["warning", "`--nil unknown`"]);
+        check(&text, "register").assert(1, &["warning", "`--nil unknown`"]);
         check(&text, "register --nil unknown")
-            .is(0, &[])
-            .has_no_warning();
+            .assert(0, &[])
+            .assert_no_warning();
     }
     for text in in_each_format(&[&lost[..], &["nemesis info kill nil"]].concat()) {
-        check(&text, "register").is(0, &["warning", "`--nil absent`"]);
-        check(&text, "register --format json").is(0, &["\"warnings\": [\n"]);
-        check(&text, "register --nil absent").is(1, &[]);
+        check(&text, "register").assert(0, &["warning", "`--nil absent`"]);
+        check(&text, "register --format json").assert(0, &["\"warnings\": [\n"]);
+        check(&text, "register --nil absent").assert(1, &[]);
     }
     for text in in_each_format(&[
         lost[2],
@@ -86,29 +86,29 @@ fn a_verdict_that_rests_on_nil_names_the_flag() {
         WRITE[0],
         WRITE[1],
     ]) {
-        check(&text, "register").is(0, &[]).has_no_warning();
+        check(&text, "register").assert(0, &[]).assert_no_warning();
     }
 }
 
 #[test]
-fn a_verdict_that_rests_on_the_initial_value_names_the_flag() {
+fn verdict_that_depends_on_the_initial_value_names_the_flag() {
     for text in in_each_format(&["0 invoke read nil", "0 ok read 0"]) {
-        check(&text, "register").is(1, &["`--initial 0`"]);
+        check(&text, "register").assert(1, &["`--initial 0`"]);
         check(&text, "register --initial 0")
-            .is(0, &[])
-            .has_no_warning();
+            .assert(0, &[])
+            .assert_no_warning();
     }
     for text in in_each_format(&["0 invoke get [7,nil]", "0 ok get [7,\"\"]"]) {
-        check(&text, "kv").is(0, &["`--initial nil`"]);
+        check(&text, "kv").assert(0, &["`--initial nil`"]);
         check(&text, "kv --initial \"\"")
-            .is(0, &[])
-            .has_no_warning();
-        check(&text, "kv --initial nil").is(1, &[]);
+            .assert(0, &[])
+            .assert_no_warning();
+        check(&text, "kv --initial nil").assert(1, &[]);
     }
 }
 
 #[test]
-fn a_history_without_a_success_is_vacuous() {
+fn history_without_a_success_is_vacuous() {
     let rows = [
         "0 invoke write 1",
         "0 info write 1 timeout",
@@ -116,21 +116,21 @@ fn a_history_without_a_success_is_vacuous() {
         "1 fail cas [1,2] no-leader",
     ];
     for text in in_each_format(&rows) {
-        check(&text, "register").is(4, &["nothing was checked"]);
-        check(&text, "register --format json").is(4, &["\"verdict\": \"vacuous\""]);
+        check(&text, "register").assert(4, &["nothing was checked"]);
+        check(&text, "register --format json").assert(4, &["\"verdict\": \"vacuous\""]);
     }
     for rows in [
         &["1 invoke cas [1,2]", "1 fail cas [1,2]"][..],
         &["nemesis info kill nil"],
     ] {
         for text in in_each_format(rows) {
-            check(&text, "register").is(0, &["trivially linearizable"]);
+            check(&text, "register").assert(0, &["trivially linearizable"]);
         }
     }
 }
 
 #[test]
-fn a_cut_last_line_never_passes_silently() {
+fn truncated_last_line_never_passes_silently() {
     let [txt, edn, json] = in_each_format(&STALE);
     let log: String = txt
         .lines()
@@ -139,13 +139,13 @@ fn a_cut_last_line_never_passes_silently() {
     for text in [txt, log, edn, json] {
         let last_line = text.trim_end().rfind('\n').expect("several lines") + 1;
         for end in last_line + 1..text.len() {
-            let answer = check(&text[..end], "register");
-            let is_reported = answer.status == 2 || answer.text.contains("may be cut off");
+            let output = check(&text[..end], "register");
+            let is_reported = output.status == 2 || output.text.contains("may be cut off");
             assert!(
-                answer.status == 1 || is_reported,
+                output.status == 1 || is_reported,
                 "{}\n{}",
                 &text[..end],
-                answer.text
+                output.text
             );
         }
     }
@@ -161,11 +161,11 @@ fn pairs_are_values_unless_the_history_shows_tuples() {
     ];
     for (read, status) in [("0 invoke read nil", 1), ("0 invoke read [1,nil]", 0)] {
         for text in in_each_format(&[&rows[..], &[read, "0 ok read [1,2]"]].concat()) {
-            check(text, "register").is(status, &[]);
+            check(text, "register").assert(status, &[]);
         }
     }
     for text in in_each_format(&[rows[0], rows[1], "0 invoke cas [1,9,3]", "0 ok cas [1,9,3]"]) {
-        check(text, "kv").is(1, &["cas [9 3]"]);
+        check(text, "kv").assert(1, &["cas [9 3]"]);
     }
 }
 
@@ -173,9 +173,10 @@ fn pairs_are_values_unless_the_history_shows_tuples() {
 fn compression_encodings_and_comments_keep_the_verdict() {
     for text in in_each_format(&STALE) {
         let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
-        gzip.write_all(text.as_bytes()).expect("compresses");
+        gzip.write_all(text.as_bytes())
+            .expect("compression succeeds");
         for bytes in [
-            gzip.finish().expect("compresses"),
+            gzip.finish().expect("compression succeeds"),
             format!("\u{feff}{text}")
                 .encode_utf16()
                 .flat_map(u16::to_be_bytes)
@@ -190,8 +191,8 @@ fn compression_encodings_and_comments_keep_the_verdict() {
             format!("```text\n{text}```\n").into_bytes(),
         ] {
             check(bytes, "register")
-                .is(1, &["3 operations"])
-                .has_no_warning();
+                .assert(1, &["3 operations"])
+                .assert_no_warning();
         }
     }
 }
@@ -199,8 +200,9 @@ fn compression_encodings_and_comments_keep_the_verdict() {
 #[cfg(unix)]
 #[test]
 fn named_pipes_and_inherited_descriptors_are_read() {
-    let folder = tempfile::tempdir().expect("a folder");
-    std::fs::write(folder.path().join("h"), &in_each_format(&STALE)[1]).expect("writes");
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    std::fs::write(folder.path().join("h"), &in_each_format(&STALE)[1])
+        .expect("the path is writable");
     for script in [
         "mkfifo pipe; cat h >pipe & \"$0\" check-history pipe --model register",
         "cat h | \"$0\" check-history /dev/stdin --model register",
@@ -211,14 +213,14 @@ fn named_pipes_and_inherited_descriptors_are_read() {
             .args(["-c", script, env!("CARGO_BIN_EXE_synod")])
             .current_dir(folder.path());
         assert_eq!(
-            shell.output().expect("runs").status.code(),
+            shell.output().expect("sh starts").status.code(),
             Some(1),
             "{script}"
         );
     }
 }
 
-/// [`STALE`] as JSON, with these values of `field`.
+/// Returns [`STALE`] as JSON lines, with `field` set to each of `times` in turn.
 fn timed(field: &str, times: [&str; 6]) -> String {
     let [_, _, json] = in_each_format(&STALE);
     let timed =
@@ -227,34 +229,34 @@ fn timed(field: &str, times: [&str; 6]) -> String {
 }
 
 #[test]
-fn an_ignored_time_field_is_named() {
+fn ignored_time_field_causes_a_warning() {
     let text = timed("timestamp", ["1", "2", "5", "6", "3", "4"]);
-    check(&text, "register").is(1, &["`--time-field timestamp`"]);
+    check(&text, "register").assert(1, &["`--time-field timestamp`"]);
     check(&text, "register --time-field timestamp")
-        .is(0, &[])
-        .has_no_warning();
+        .assert(0, &[])
+        .assert_no_warning();
     check(&text, "register --time-field none")
-        .is(1, &[])
-        .has_no_warning();
-    check(&text, "register --time-field stamp").is(2, &["no field `stamp`"]);
+        .assert(1, &[])
+        .assert_no_warning();
+    check(&text, "register --time-field stamp").assert(2, &["no field `stamp`"]);
     check(timed("timeout_ms", ["9"; 6]), "register")
-        .is(1, &[])
-        .has_no_warning();
+        .assert(1, &[])
+        .assert_no_warning();
 }
 
 #[test]
-fn minus_one_is_no_time_unless_other_times_are_negative() {
+fn minus_one_means_no_time_unless_other_times_are_negative() {
     check(timed("time", ["-1"; 6]), "register")
-        .is(1, &[])
-        .has_no_warning();
+        .assert(1, &[])
+        .assert_no_warning();
     check(timed("time", ["1", "2", "5", "6", "-1", "-1"]), "register")
-        .is(1, &["line 5 has the time -1"]);
+        .assert(1, &["line 5 has the time -1"]);
     check(
         timed("time", ["-4", "-3", "1", "2", "-2", "-1"]),
         "register",
     )
-    .is(0, &[])
-    .has_no_warning();
+    .assert(0, &[])
+    .assert_no_warning();
 }
 
 #[test]
@@ -266,8 +268,8 @@ fn named_processes_are_clients() {
         edn.replace(":process 1", ":process :reader"),
         json.replace("\"process\": 1", "\"process\": \"reader\""),
     ] {
-        check(&text, "register").is(1, &["process reader: read"]);
-        check(&text, "register --format json").is(1, &["\"process\": \"reader\""]);
+        check(&text, "register").assert(1, &["process reader: read"]);
+        check(&text, "register --format json").assert(1, &["\"process\": \"reader\""]);
     }
 }
 
@@ -279,7 +281,7 @@ fn list_append_histories_are_referred_to_elle() {
     ];
     for text in in_each_format(&rows) {
         for model in ["register", "kv", "multi-register"] {
-            check(&text, model).is(2, &["transactional", "elle-cli"]);
+            check(&text, model).assert(2, &["transactional", "elle-cli"]);
         }
     }
 }
@@ -322,7 +324,7 @@ fn drains_dequeue_everything_in_order() {
         (&logged("1 ok dequeue 2"), 1),
     ] {
         for text in in_each_format(&[&enqueues, rest].concat()) {
-            check(text, "queue").is(status, &[]);
+            check(text, "queue").assert(status, &[]);
         }
     }
 }
@@ -349,13 +351,13 @@ fn counters_add_and_read() {
         ("1 ok read 4", "register", 2),
     ] {
         for text in in_each_format(&[&adds[..], &[read]].concat()) {
-            check(text, options).is(status, &[]);
+            check(text, options).assert(status, &[]);
         }
     }
 }
 
 #[test]
-fn porcupine_operations_in_their_usual_spellings() {
+fn porcupine_operations_are_read_in_their_common_spellings() {
     let put = r#"{"client_id": 0, "input": {"op": 1, "key": "k", "value": "a"}, "call_time": 1, "output": {"value": ""}, "return_time": RETURN}"#;
     let get =
         r#"{"client": 0, "op": "Get", "key": "k", "call": 3, "return": 4, "err": "ErrNoKey"}"#;
@@ -367,11 +369,11 @@ fn porcupine_operations_in_their_usual_spellings() {
         ("null", 0),
         ("0", 2),
     ] {
-        check(format!("[{get},\n{}]", put.replace("RETURN", ret)), "kv").is(status, &[]);
+        check(format!("[{get},\n{}]", put.replace("RETURN", ret)), "kv").assert(status, &[]);
     }
-    check(put.replace("RETURN", "2"), "kv").is(0, &["0 = get, 1 = put"]);
+    check(put.replace("RETURN", "2"), "kv").assert(0, &["0 = get, 1 = put"]);
     let unexported = r#"{"ClientId": 0, "Input": {}, "Call": 1, "Output": {}, "Return": 2}"#;
-    check(unexported, "kv").is(2, &["capitalised"]);
+    check(unexported, "kv").assert(2, &["capitalised"]);
 }
 
 #[test]
@@ -383,12 +385,12 @@ fn ok_false_is_either_explained_by_other_fields_or_flagged() {
         )
     };
     let stale = history(r#""Exists": true, "Value": 1, "Unknown": false"#);
-    check(stale, "register").is(1, &[]);
-    check(history(r#""Value": 1"#), "register").is(0, &["warning", "`Ok: false`"]);
+    check(stale, "register").assert(1, &[]);
+    check(history(r#""Value": 1"#), "register").assert(0, &["warning", "`Ok: false`"]);
 }
 
 #[test]
-fn a_read_that_is_invoked_without_its_tuple_takes_the_key_of_its_result() {
+fn read_invoked_without_its_tuple_takes_the_key_of_its_result() {
     let history = |done: &[&str], read: &str| {
         let done = done
             .iter()
@@ -399,16 +401,16 @@ fn a_read_that_is_invoked_without_its_tuple_takes_the_key_of_its_result() {
     };
     let writes = [":write [7 1]", ":cas [7 [1 2]]", ":write [8 1]"];
     for model in ["register", "kv"] {
-        check(history(&writes, "[7 2]"), model).is(0, &[]);
-        check(history(&writes, "[7 1]"), model).is(1, &[]);
+        check(history(&writes, "[7 2]"), model).assert(0, &[]);
+        check(history(&writes, "[7 1]"), model).assert(1, &[]);
     }
     let adds = [":add [7 1]", ":add [8 2]"];
-    check(history(&adds, "[7 [1]]"), "set").is(0, &[]);
-    check(history(&adds, "[7 [2]]"), "set").is(1, &[]);
+    check(history(&adds, "[7 [1]]"), "set").assert(0, &[]);
+    check(history(&adds, "[7 [2]]"), "set").assert(1, &[]);
 }
 
 #[test]
-fn the_result_of_an_increment_is_ignored_with_a_warning() {
+fn result_of_an_increment_is_ignored_with_a_warning() {
     let rows = [
         "0 invoke incr nil",
         "0 ok incr 1",
@@ -417,31 +419,31 @@ fn the_result_of_an_increment_is_ignored_with_a_warning() {
     ];
     let porcupine = r#"{"Input":{"Op":"incr"},"Call":1,"Output":{"Value":1},"Return":2}"#;
     for text in in_each_format(&rows).into_iter().chain([porcupine.into()]) {
-        check(&text, "counter").is(0, &["checks only the results of reads"]);
+        check(&text, "counter").assert(0, &["checks only the results of reads"]);
     }
     for text in in_each_format(&["0 invoke add 2", "0 ok add 2"]) {
-        check(&text, "counter").is(0, &[]).has_no_warning();
+        check(&text, "counter").assert(0, &[]).assert_no_warning();
     }
 }
 
 #[test]
-fn a_constant_time_causes_a_warning() {
+fn constant_time_causes_a_warning() {
     let [.., json] = in_each_format(&STALE);
     let timed = json.replace('}', ", \"time\": 0}");
-    check(&timed, "register").is(0, &["same time", "`--time-field none`"]);
-    check(&timed, "register --time-field none").is(1, &[]);
+    check(&timed, "register").assert(0, &["same time", "`--time-field none`"]);
+    check(&timed, "register --time-field none").assert(1, &[]);
 }
 
 #[test]
-fn a_client_named_like_the_nemesis_is_checked() {
+fn client_named_like_the_nemesis_is_checked() {
     let [.., json] = in_each_format(&STALE);
     let named = json.replace("\"process\": 1", "\"process\": \"nemesis-client\"");
-    check(&named, "register").is(1, &[]);
+    check(&named, "register").assert(1, &[]);
 }
 
 #[test]
 fn tabs_escaped_by_rsyslog_are_read() {
     let [text, ..] = in_each_format(&STALE);
     let escaped = text.replace("1\t:ok\t:read\t", "1#011:ok#011:read#011");
-    check(&escaped, "register").is(1, &[]);
+    check(&escaped, "register").assert(1, &[]);
 }

@@ -1,19 +1,19 @@
 //! The commands report faults, steps and milestones that have no effect.
 
 use super::{HEAD, write};
-use crate::command::{Answer, folder, run};
+use crate::command::{CommandOutput, folder, run};
 
-/// Runs `command` next to `x.toml`, a short scenario that ends with `body`. `;` in `body` stands for
-/// a line break.
-fn with_scenario(body: &str, command: &str) -> Answer {
-    let place = folder();
+/// Runs `command` next to `x.toml`, a short scenario that ends with `body`. `;` in `body` stands
+/// for a line break.
+fn with_scenario(body: &str, command: &str) -> CommandOutput {
+    let temp = folder();
     let text = format!("{HEAD}workload.operations = 20;heal.at = '2s';{body}");
-    write(&place, "x.toml", &text.replace(';', "\n"));
-    run(place.path(), command)
+    write(&temp, "x.toml", &text.replace(';', "\n"));
+    run(temp.path(), command)
 }
 
 #[test]
-fn every_command_warns_once_and_goes_on() {
+fn every_command_warns_once_and_continues() {
     let body =
         "nemesis.every = '300ms';[[nemesis.fault]];partition.shape.pick = ['halves', 'ring']";
     for command in [
@@ -23,21 +23,21 @@ fn every_command_warns_once_and_goes_on() {
         "sweep x.toml --seeds 0..2",
         "replay x.toml --seed 1",
     ] {
-        let answer = with_scenario(body, command);
-        assert_eq!(answer.status, Some(0), "{command}: {}", answer.said);
-        for part in ["`ring` cuts nothing in a cluster of 3", "x.toml:8"] {
+        let result = with_scenario(body, command);
+        assert_eq!(result.status, Some(0), "{command}: {}", result.stderr);
+        for part in ["`ring` cuts no link in a cluster of 3", "x.toml:8"] {
             assert_eq!(
-                answer.said.matches(part).count(),
+                result.stderr.matches(part).count(),
                 1,
                 "{command}: {}",
-                answer.said
+                result.stderr
             );
         }
     }
 }
 
 #[test]
-fn a_fault_that_never_fires_is_not_hidden_by_another_of_its_kind() {
+fn fault_that_never_fires_is_not_hidden_by_another_of_its_kind() {
     let never = "kill = { replicas = 'r1', when.sends = 'fetch-snapshot' }";
     let script = format!("[[step]];at = '1s';hold = '100ms';kill = 'r2';[[step]];{never}");
     let nemesis = format!(
@@ -51,32 +51,32 @@ fn a_fault_that_never_fires_is_not_hidden_by_another_of_its_kind() {
             let command =
                 format!("scenario try x.toml --seeds 0..3 --bugs none --set strategy={strategy}");
             let tried = with_scenario(&body, &command);
-            assert_eq!(tried.status, Some(4), "{}", tried.data);
+            assert_eq!(tried.status, Some(4), "{}", tried.stdout);
             assert!(
-                tried.said.contains(&format!("run: {idle};")),
+                tried.stderr.contains(&format!("run: {idle};")),
                 "{}",
-                tried.said
+                tried.stderr
             );
         }
         let swept = with_scenario(&body, "sweep x.toml --seeds 0..3");
-        assert_eq!(swept.status, Some(0), "{}", swept.said);
+        assert_eq!(swept.status, Some(0), "{}", swept.stderr);
         assert!(
-            swept.data.contains(&format!("`{idle}` in 3 runs")),
+            swept.stdout.contains(&format!("`{idle}` in 3 runs")),
             "{}",
-            swept.data
+            swept.stdout
         );
     }
 }
 
 #[test]
-fn a_short_sweep_names_an_unreached_milestone() {
+fn short_sweep_names_an_unreached_milestone() {
     let body = "checks.milestones = ['elected', 'repaired']";
     let swept = with_scenario(body, "sweep x.toml --seeds 0..3");
-    assert_eq!(swept.status, Some(0), "{}", swept.said);
+    assert_eq!(swept.status, Some(0), "{}", swept.stderr);
     assert!(
-        swept.data.contains("`repaired` in 3 runs"),
+        swept.stdout.contains("`repaired` in 3 runs"),
         "{}",
-        swept.data
+        swept.stdout
     );
-    assert!(!swept.data.contains("elected"), "{}", swept.data);
+    assert!(!swept.stdout.contains("elected"), "{}", swept.stdout);
 }
