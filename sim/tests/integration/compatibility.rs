@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::command::{CommandOutput, folder, run, run_with};
+use crate::run_binary::{CommandOutput, folder, run, run_with};
 use serde_json::Value;
 
 fn fixtures(kind: &str) -> PathBuf {

@@ -1,6 +1,6 @@
 //! Tests `synod diff` on systems under test, on result folders, and on invalid arguments.
 
-use crate::command::{assert_rejected, folder, run};
+use crate::run_binary::{assert_rejected, folder, run};
 
 #[test]
 fn identical_sides_match_and_an_injected_bug_diverges() {

@@ -22,7 +22,7 @@ use synod_linearizability::history::jsonl;
 use synod_reports::page::html::html;
 use synod_sweep::page::history::of_history;
 
-use crate::damage::{mutate, mutation};
+use crate::mutation::{mutate, mutation};
 
 /// The tokens that mutations insert.
 const PIECES: &[&str] = &[

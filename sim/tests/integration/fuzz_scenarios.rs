@@ -15,7 +15,7 @@ use synod_scenario::plan::Plan;
 use synod_scenario::plan::draw::draw;
 use synod_scenario::plan::pin::to_toml;
 
-use crate::damage::{mutate, mutation};
+use crate::mutation::{mutate, mutation};
 
 /// One in this many valid scenarios is run, for at most [`EVENTS`] events.
 const RUN_ONE_IN: u32 = 20;

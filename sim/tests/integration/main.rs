@@ -1,25 +1,25 @@
 //! The integration tests, in one binary because each binary links the whole simulator.
 
-mod as_a_test;
 mod audits;
 mod clock_bounds;
-mod command;
 mod commands;
 mod compatibility;
-mod damage;
 mod diff;
 mod disk_model;
 mod disk_vs_folder;
 mod explain;
-mod folders;
 mod fuzz_histories;
 mod fuzz_scenarios;
 mod golden;
 mod histories;
-mod interrupted;
-mod mistakes;
+mod mutation;
 mod replicated_log;
 mod reproducers;
+mod result_folders;
+mod resume_and_merge;
+mod run_binary;
 mod scenario_warnings;
 mod schemas;
-mod unprinted;
+mod stdout_errors;
+mod test_macro;
+mod user_errors;

@@ -2,7 +2,7 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::command::{assert_rejected, folder, run, run_with};
+use crate::run_binary::{assert_rejected, folder, run, run_with};
 
 #[test]
 fn retention_removes_old_folders_but_not_those_with_custom_names() {

@@ -1,7 +1,7 @@
 //! The commands report faults, steps and milestones that have no effect.
 
 use super::{HEAD, write};
-use crate::command::{CommandOutput, folder, run};
+use crate::run_binary::{CommandOutput, folder, run};
 
 /// Runs `command` next to `x.toml`, a short scenario that ends with `body`. `;` in `body` stands
 /// for a line break.

@@ -7,7 +7,7 @@ mod no_effect;
 
 use std::process::Command;
 
-use crate::command::{assert_rejected, folder, run, run_with};
+use crate::run_binary::{assert_rejected, folder, run, run_with};
 
 const HEAD: &str = "format = 1\ntitle = \"x\"\nwhy = \"y\"\n";
 
