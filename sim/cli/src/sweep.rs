@@ -213,7 +213,7 @@ pub fn run(arguments: &SweepArgs, global: &Global) -> u8 {
 }
 
 /// A new or resumed sweep that is ready to run.
-struct PreparedSweep {
+struct Begun {
     info: RunInfo,
     path: PathBuf,
     /// The indices of the runs that already have results.
@@ -223,7 +223,7 @@ struct PreparedSweep {
     time: Option<Duration>,
 }
 
-fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
+fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     let profile = arguments.profile;
     let resolve_latest =
         |given: &String| old::past_latest(Path::new(RUNS), given).unwrap_or_else(|| given.clone());
@@ -278,7 +278,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
         .out
         .clone()
         .unwrap_or_else(|| Path::new(RUNS).join(calendar::run_id()));
-    Ok(PreparedSweep {
+    Ok(Begun {
         time: info.time,
         info,
         path,
@@ -287,7 +287,7 @@ fn begin(arguments: &SweepArgs) -> Result<PreparedSweep, String> {
     })
 }
 
-fn resume(path: &Path) -> Result<PreparedSweep, String> {
+fn resume(path: &Path) -> Result<Begun, String> {
     let info = folder::read_info(path)?;
     if info.build != build::identity() {
         return Err(format!(
@@ -315,7 +315,7 @@ fn resume(path: &Path) -> Result<PreparedSweep, String> {
     let relative = relative.filter(|relative| !relative.as_os_str().is_empty());
     let path = relative.map_or(path.clone(), Path::to_owned);
     let spent = Duration::try_from_secs_f64(cost.wall_seconds).unwrap_or_default();
-    Ok(PreparedSweep {
+    Ok(Begun {
         time: info.time.map(|time| time.saturating_sub(spent)),
         info,
         path,
@@ -345,8 +345,8 @@ fn check_outputs(arguments: &SweepArgs, info: &RunInfo, path: &Path) -> Result<(
     check_step_summary(&mut guard)
 }
 
-fn sweep(arguments: &SweepArgs, global: &Global, prepared: PreparedSweep) -> Result<u8, String> {
-    let PreparedSweep {
+fn sweep(arguments: &SweepArgs, global: &Global, prepared: Begun) -> Result<u8, String> {
+    let Begun {
         info,
         path,
         known,
