@@ -97,7 +97,7 @@ fn bytes_applied_before_a_restart_count_towards_the_next_snapshot() {
 }
 
 #[test]
-#[should_panic(expected = "contract ASnapshotSaysItAll")]
+#[should_panic(expected = "contract SnapshotRestoresState")]
 fn incomplete_snapshot_fails_an_assertion() {
     let mut host = Host::new(config(0, 1), Full::new(Some(Bug::SnapshotOmitsSessions)));
     let session = host.register();

@@ -24,7 +24,7 @@ fn reachable_after_heal(others: Outside) -> [[bool; 2]; 3] {
         let killed = format!("{outside} is killed");
         assert!(!tale.iter().any(|line| line.text.ends_with(&killed)));
         core.map(|node| {
-            let text = format!("{} gets from {outside}", Node(node));
+            let text = format!("{} receives from {outside}", Node(node));
             let late = tale.iter().filter(|line| line.time > soon);
             late.map(|line| &line.text)
                 .any(|line| line.starts_with(&text))

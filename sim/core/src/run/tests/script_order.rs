@@ -44,7 +44,7 @@ fn a_step_with_a_time_and_a_hold_keeps_its_place() {
         log.find(text)
             .unwrap_or_else(|| panic!("`{text}` is missing in:\n{log}"))
     };
-    let order = ["r3 is paused", "put x 1", "r3 goes on", "put x 2"].map(at);
+    let order = ["r3 is paused", "put(x, 1)", "r3 is resumed", "put(x, 2)"].map(at);
     assert!(order.is_sorted(), "{order:?} in:\n{log}");
 }
 

@@ -11,7 +11,7 @@ use crate::embedded;
 /// Terms of `serde` and `toml` that must not appear in an error.
 const SERDE_TERMS: [&str; 12] = [
     "invalid type",
-    "invalid value",
+    "invalid value:",
     "invalid length",
     "missing field",
     "unknown field",
