@@ -1,0 +1,187 @@
+//! `bench`: measures speed and compares each figure with its goal.
+//!
+//! [`workload`] fixes the seeds, sizes and fault rates, and [`goals`] has the floors and aims. The
+//! simulator's figures are measured by `synod_sweep::bench`, those of the engine alone by
+//! [`engine`], and those of the linearizability checker by [`histories`].
+
+use std::path::Path;
+use std::process::Command;
+
+use synod_reports::figure::Figure;
+use synod_sweep::bench::{alone, mix};
+use synod_sweep::build;
+use synod_sweep::child::KEEPS_MEMORY;
+use synod_sweep::pool::Place;
+use synod_sweep::settings::Settings;
+use synod_sweep::shelf;
+
+use xtask::{pgo, subjects};
+
+mod engine;
+mod goals;
+pub mod histories;
+mod output;
+pub mod searches;
+mod workload;
+
+/// The arguments of `bench`.
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// The number of measurements of each figure [default: 5, or 1 with --quick]
+    #[arg(long)]
+    times: Option<u64>,
+    /// Use a smaller workload, which takes about half a minute and gives rough figures
+    #[arg(long)]
+    quick: bool,
+    /// Measure the third-party adapters instead, each in the release build of its own package
+    #[arg(long)]
+    subjects: bool,
+    /// The output format
+    #[arg(long, value_enum, default_value_t)]
+    format: output::Format,
+    /// Run the training workload for profile-guided optimisation, and print no table
+    #[arg(long, alias = "rehearse", hide = true)]
+    train: bool,
+    /// Measure only the figures whose name contains this text
+    #[arg(long, value_name = "TEXT", default_value = "")]
+    only: String,
+    /// A folder of recorded histories with known verdicts, which are not part of this repository
+    #[arg(long, env = "SYNOD_HISTORIES", value_name = "DIR")]
+    histories: Option<std::path::PathBuf>,
+}
+
+/// Measures and prints the figures. A missed floor is shown in the table and is not an error.
+pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+    if arguments.train {
+        return measure(arguments, 1, &workload::TRAINING).map(drop);
+    }
+    if !arguments.subjects && !pgo::is_running_pgo_build()? {
+        return rerun_in_pgo_build();
+    }
+    let times = arguments
+        .times
+        .unwrap_or(if arguments.quick { 1 } else { 5 })
+        .max(1);
+    let size = if arguments.quick {
+        workload::QUICK
+    } else {
+        workload::FULL
+    };
+    let (figures, notes) = if arguments.subjects {
+        (
+            measure_subjects(root, times, &size, &arguments.only)?,
+            Vec::new(),
+        )
+    } else {
+        measure(arguments, times, &size)?
+    };
+    if figures.is_empty() {
+        let only = &arguments.only;
+        return Err(format!(
+            "no figure's name contains `{only}`; `--quick` without `--only` lists the figures"
+        ));
+    }
+    output::print(
+        &figures,
+        &notes,
+        arguments.format,
+        &format!(
+            "commit {}, {times} measurements per figure{}",
+            build::info().commit,
+            if arguments.quick {
+                ", quick: rough figures"
+            } else {
+                ""
+            }
+        ),
+    );
+    Ok(())
+}
+
+/// Runs this command again in the profile-guided build, with the environment of a sweep worker.
+fn rerun_in_pgo_build() -> Result<(), String> {
+    let program = pgo::build()?.join("xtask-sim");
+    let status = Command::new(&program)
+        .args(std::env::args_os().skip(1))
+        .envs([KEEPS_MEMORY])
+        .status()
+        .map_err(|error| format!("{}: {error}", program.display()))?;
+    if status.success() {
+        Ok(())
+    } else {
+        Err(format!("the measurement failed with {status}"))
+    }
+}
+
+/// Measures the seeds of the default suite per CPU minute for each adapter, with one worker.
+fn measure_subjects(
+    root: &Path,
+    times: u64,
+    size: &workload::Size,
+    only: &str,
+) -> Result<Vec<Figure>, String> {
+    let seeds = format!("{}..{}", size.suite.start, size.suite.end);
+    let figure = |(name, options): &(&str, &[&str])| {
+        let options = [options, &["--jobs", "1"][..]].concat();
+        let speed = |_| {
+            let summary = subjects::sweep(root, name, &seeds, &options)?;
+            Ok(summary.seeds_per_cpu_minute().unwrap_or(0.0))
+        };
+        let speeds = (0..times).map(speed).collect::<Result<Vec<_>, String>>()?;
+        Ok(Figure::new(name, "seeds per CPU minute", &speeds))
+    };
+    let wanted = workload::SUBJECTS
+        .iter()
+        .filter(|(name, _)| name.contains(only));
+    wanted.map(figure).collect()
+}
+
+fn measure(
+    arguments: &Arguments,
+    times: u64,
+    size: &workload::Size,
+) -> Result<(Vec<Figure>, Vec<String>), String> {
+    let wanted = |figure: &Figure| figure.name.contains(&arguments.only);
+    let any = |names: &[&str]| names.iter().any(|name| name.contains(&arguments.only));
+    let (mut figures, mut notes) = (Vec::new(), Vec::new());
+    if any(&goals::SINGLE_THREAD) {
+        figures.extend(alone::figures(
+            times,
+            &workload::single_thread(size)?,
+            &mut |what| eprintln!("{what}"),
+        )?);
+    }
+    if any(&goals::COMMANDS) {
+        figures.extend(engine::figures(times, size.commands));
+    }
+    if any(&[goals::BOOT]) {
+        figures.push(engine::boot(times, size.log_commands));
+    }
+    if any(&goals::SUITE) {
+        let selection = shelf::select(&Settings::default())?;
+        eprintln!(
+            "{} seeds of the default suite ({} scenarios), with one worker and with two",
+            size.suite.end - size.suite.start,
+            selection.names.len()
+        );
+        let program = std::env::current_exe().map_err(|error| error.to_string())?;
+        let mut open = || Ok(Place::Children(program.clone(), vec!["worker".to_owned()]));
+        figures.extend(
+            mix::measure(times, &size.suite, &mut open, &mut || ()).map_err(|broken| broken.0)?,
+        );
+        if let Some(seeds) = &size.rates {
+            let kinds = mix::kinds(seeds, &mut open).map_err(|broken| broken.0)?;
+            let (figure, below) = workload::rates(&kinds);
+            figures.push(figure);
+            notes.extend(below);
+        }
+    }
+    for history in histories::all(arguments.histories.as_deref(), &mut notes) {
+        if any(&history.figures()) {
+            eprintln!("{}", history.name());
+            figures.extend(history.measure(times)?);
+        }
+    }
+    figures.retain(wanted);
+    Ok((figures, notes))
+}

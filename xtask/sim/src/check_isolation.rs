@@ -1,0 +1,119 @@
+//! `check-isolation`: runs each check with all others off, so that a broken check cannot hide
+//! behind the rest. Each check must detect a known injected bug. To find a bug for a new check, run
+//! `synod hunt --only CHECK`.
+
+use std::time::Instant;
+
+use synod_check::checkers::jury::Jury;
+use synod_reports::table;
+use synod_sweep::job::execute;
+use synod_sweep::settings::{Item, Keep, Settings, Target};
+use synod_sweep::shelf;
+
+/// The first seed. No other sweep of this project uses this range.
+const FIRST_SEED: u64 = 6_000_000;
+
+/// A check, a bug that the check detects alone, and the number of seeds of the default suite within
+/// which it must do so. The numbers include a safety margin.
+const ROWS: [(&str, &str, u64); 24] = [
+    ("ghost", "accept-below-promise", 20),
+    ("agreement", "next-slot-from-own-log", 60),
+    ("answers", "cached-reply-of-wrong-seq", 40),
+    ("ballots", "hardstate-file-unsynced", 60),
+    ("before-durable", "promise-before-fsync", 20),
+    ("convergence", "eviction-order-nondeterministic", 400),
+    ("durability", "leader-self-ack-before-fsync", 40),
+    ("exactly-once", "dedup-at-propose-only", 60),
+    ("log-order", "read-ignores-apply-lag", 80),
+    ("prefix", "commit-over-hole", 20),
+    ("progress", "no-accept-retransmit", 40),
+    ("promises", "promise-reports-promised-as-accepted", 20),
+    ("proposals", "next-slot-from-own-log", 40),
+    ("session-order", "dedup-in-leader-memory", 100),
+    ("stability", "deaf-candidate-deposes-forever", 200),
+    ("linearizability", "read-ignores-apply-lag", 80),
+    ("closing-audit", "no-accept-retransmit", 40),
+    ("contract", "accept-does-not-raise-promise", 40),
+    ("expectation", "refusal-teaches-no-ballot", 200),
+    ("fencing-audit", "promise-before-fsync", 400),
+    ("file-leak", "abandoned-snapshot-stays", 400),
+    ("last-quorum-audit", "accepted-before-fsync", 200),
+    ("recovery-time", "no-accept-retransmit", 80),
+    ("unexplained-halt", "fsync-retry-trusted", 40),
+];
+
+/// Prints a table of detections, and returns an error that names each check that missed its bug.
+pub fn run() -> Result<(), String> {
+    let (mut rows, mut misses) = (Vec::new(), Vec::new());
+    for (check, bug, max_runs) in ROWS {
+        let started = Instant::now();
+        let runs = runs_to_detect(check, bug, max_runs)?;
+        if runs.is_none() {
+            misses.push(format!(
+                "`{check}` did not detect {bug} within {max_runs} seeds"
+            ));
+        }
+        rows.push(vec![
+            check.to_owned(),
+            bug.to_owned(),
+            runs.map_or_else(|| "not detected".to_owned(), |runs| runs.to_string()),
+            max_runs.to_string(),
+            format!("{:.1} s", started.elapsed().as_secs_f64()),
+        ]);
+    }
+    let heading = ["check", "bug", "runs", "limit", "time"];
+    print!("{}", table::plain(&heading, &rows));
+    if misses.is_empty() {
+        Ok(())
+    } else {
+        Err(misses.join("\n"))
+    }
+}
+
+/// Returns the number of runs until `check` fails, or `None` if it does not within `max_runs`. The
+/// only other possible failure is a panic, which does not count.
+fn runs_to_detect(check: &str, bug: &str, max_runs: u64) -> Result<Option<u64>, String> {
+    let settings = Settings {
+        bug: Some(bug.to_owned()),
+        only: Jury::only([check]),
+        ..Settings::default()
+    };
+    let mut source = shelf::open(&settings)?;
+    for number in 0..max_runs {
+        let item = Item {
+            number,
+            target: Target::Mix(FIRST_SEED + number),
+            keep: Keep::Line,
+        };
+        let record = execute(source.as_mut(), &settings, &item, &mut |_| ())?
+            .line
+            .record;
+        if record.verdict.is_failure() && record.check.as_deref() == Some(check) {
+            return Ok(Some(number + 1));
+        }
+    }
+    Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use synod_sweep::bug_card::bugs;
+
+    #[test]
+    fn every_check_has_one_row_with_an_existing_bug() {
+        for check in synod_core::run::checks() {
+            let rows = ROWS.iter().filter(|row| row.0 == check).count();
+            assert_eq!(
+                rows, 1,
+                "{check}: find a bug for this check with `synod hunt --only {check}`"
+            );
+        }
+        for (check, bug, _) in ROWS {
+            assert!(
+                bugs("synod").iter().any(|card| card.name == bug),
+                "{check}: there is no bug {bug}"
+            );
+        }
+    }
+}

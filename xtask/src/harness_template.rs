@@ -1,0 +1,107 @@
+//! `harness-template`: creates a package with `synod new-harness`, then builds, tests and sweeps it
+//! as a user would. The package must detect the bug that is injected in the template.
+//!
+//! The package's engine is then replaced with a copy of the built-in `abd` adapter, which must give
+//! the same digests as the original. This shows that the public API is enough to write an adapter.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::cargo::{self, DevBuild};
+use crate::process;
+use crate::workspace::{read, remove_folder, write};
+
+const PACKAGE_NAME: &str = "guest";
+
+/// The injected bug of the template's engine.
+const BUG: &str = "answers-before-saving";
+
+/// The arguments of `harness-template`.
+#[derive(clap::Args)]
+pub struct Arguments {
+    /// Also compare the speed of the copy of `abd` with that of the built-in adapter
+    #[arg(long)]
+    speed: bool,
+}
+
+/// Creates the package under `target/`, and returns an error for the first step that fails.
+pub fn run(root: &Path, arguments: &Arguments) -> Result<(), String> {
+    let package = Package::create(root)?;
+    process::stdout(&mut package.cargo("test"))?;
+    for (line, status) in [
+        ("sweep --seeds 0..200", 0),
+        ("scenario check", 0),
+        (&format!("bugs show {BUG}"), 0),
+        (&format!("sweep --seeds 0..40 --bug {BUG}"), 1),
+        ("hunt --runs 40", 0),
+    ] {
+        process::stdout_with_status(package.cargo("run").args(line.split(' ')), status)?;
+    }
+    package.replace_engine_with_abd(root)?;
+    if !arguments.speed {
+        return package.compare_with_built_in(2).map(drop);
+    }
+    for _ in 0..5 {
+        let [built_in, copy] = package.compare_with_built_in(200)?;
+        let ratio = copy / built_in;
+        println!("abd: built-in {built_in:.2} CPU s, copy {copy:.2} CPU s, ratio {ratio:.2}");
+    }
+    Ok(())
+}
+
+/// The generated package.
+struct Package {
+    folder: PathBuf,
+    /// Cargo's target folder, which outlives the package so that a second run is quick.
+    build: PathBuf,
+}
+
+impl Package {
+    fn create(root: &Path) -> Result<Self, String> {
+        let parent = root.join("target/harness-template");
+        let (folder, build) = (parent.join(PACKAGE_NAME), parent.join("build"));
+        remove_folder(&folder)?;
+        let mut synod = Command::new(DevBuild::new()?.synod);
+        process::stdout(synod.args(["new-harness", PACKAGE_NAME, "-o"]).arg(&folder))?;
+        // The workspace's dependency versions are downloaded already, so the build can be offline.
+        write(&folder.join("Cargo.lock"), read(&root.join("Cargo.lock"))?)?;
+        Ok(Self { folder, build })
+    }
+
+    /// Returns `cargo test` or `cargo run` for the package. Further arguments go to its program.
+    fn cargo(&self, subcommand: &str) -> Command {
+        let mut cargo = cargo::command();
+        cargo
+            .args([subcommand, "--release", "--quiet", "--offline", "--"])
+            .current_dir(&self.folder)
+            .env("CARGO_TARGET_DIR", &self.build);
+        cargo
+    }
+
+    /// Replaces the engine with `abd`, written against the public paths of `synod_sim`. Removes the
+    /// package's scenarios, so that it uses the built-in ones.
+    fn replace_engine_with_abd(&self, root: &Path) -> Result<(), String> {
+        let source = read(&root.join("sim/builtin/src/abd.rs"))?
+            .replace("synod_adapter::", "synod_sim::adapter::")
+            .replace("synod_linearizability::", "synod_sim::linearizability::")
+            .replace("synod_port::files", "synod_sim::prelude")
+            .replace("\"abd\"", "\"abd-outside\"");
+        let main = source + "synod_sim::main!(&Abd);\n";
+        write(&self.folder.join("src/main.rs"), main)?;
+        remove_folder(&self.folder.join("scenarios"))
+    }
+
+    /// Sweeps `seeds` seeds with the built-in `abd` and with its copy, and returns the CPU seconds
+    /// of each. Returns an error if their digests differ.
+    fn compare_with_built_in(&self, seeds: u64) -> Result<[f64; 2], String> {
+        let sweep = |subject: &str| {
+            let options = format!("safety/weather-3 -j 1 --seeds 0..{seeds} --subject {subject}");
+            process::sweep(&mut self.cargo("run"), &options)
+        };
+        let [built_in, copy] = [sweep("abd")?, sweep("abd-outside")?];
+        if built_in.digest != copy.digest {
+            return Err("the copy of abd has other digests than the built-in adapter".to_owned());
+        }
+        Ok([built_in.cpu_seconds, copy.cpu_seconds])
+    }
+}

@@ -1,0 +1,109 @@
+//! `dist`: builds `synod` with profile-guided optimisation, for distribution and for `bench`.
+//!
+//! An instrumented build first runs a short version of every benchmark. The second build uses the
+//! resulting profile to inline and lay out the code that runs most often.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::SystemTime;
+
+use crate::process::stdout;
+use crate::{cargo, workspace};
+
+/// The folder of both builds, inside `target/`.
+const FOLDER: &str = "guided";
+
+/// Compiler flags for code layout. One simulated event runs more code than the instruction cache
+/// holds, so these flags place blocks that run in sequence side by side (Newell and Pupyrev,
+/// "Improved basic block reordering", 2020) and move cold blocks elsewhere.
+const LAYOUT_FLAGS: &[&str] = if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+    &[
+        "-Cllvm-args=-enable-ext-tsp-block-placement",
+        "-Cllvm-args=-enable-split-machine-functions",
+        "-Clink-arg=-Wl,-z,keep-text-section-prefix",
+    ]
+} else {
+    &[]
+};
+
+/// Builds `synod` and `xtask-sim` with profile-guided optimisation, and returns their folder.
+///
+/// # Errors
+/// A build or the training run failed, or the toolchain has no `llvm-profdata`.
+pub fn build() -> Result<PathBuf, String> {
+    let profdata = find_llvm_profdata()?;
+    let folder = workspace::root().join("target").join(FOLDER);
+    let (counts, profile) = (folder.join("counts"), folder.join("profile"));
+    eprintln!("building the instrumented program");
+    let generate = format!("-Cprofile-generate={}", counts.display());
+    let instrumented = compile(&folder.join("instrumented"), &["xtask-sim"], &[&generate])?;
+    let instrumented = instrumented.join("xtask-sim");
+    // A profile that is newer than the instrumented program is still valid.
+    if modified(&profile) < modified(&instrumented) {
+        workspace::remove_folder(&counts)?;
+        eprintln!("running the training workload");
+        stdout(Command::new(instrumented).args(["bench", "--train"]))?;
+        let merge = ["merge", "--output"];
+        stdout(Command::new(profdata).args(merge).args([&profile, &counts]))?;
+    }
+    eprintln!("building the optimised programs");
+    let use_profile = format!("-Cprofile-use={}", profile.display());
+    let flags = [&[use_profile.as_str()], LAYOUT_FLAGS].concat();
+    compile(&folder, &["synod", "xtask-sim"], &flags)
+}
+
+/// Returns whether the running program was built by [`build`].
+///
+/// # Errors
+/// The program's path is unknown.
+pub fn is_running_pgo_build() -> Result<bool, String> {
+    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    Ok(program.components().any(|part| part.as_os_str() == FOLDER))
+}
+
+/// Builds `programs` with these compiler flags and returns their folder. Passes `--target`, because
+/// without it cargo also applies the flags to build scripts and macros.
+fn compile(target_dir: &Path, programs: &[&str], flags: &[&str]) -> Result<PathBuf, String> {
+    let host = stdout(Command::new("rustc").args(["--print", "host-tuple"]))?;
+    stdout(
+        cargo::command()
+            .args(["build", "--quiet", "--release", "--target", &host])
+            .args(["--package", "synod-sim", "--package", "xtask-sim"])
+            .args(programs.iter().flat_map(|program| ["--bin", program]))
+            .arg("--target-dir")
+            .arg(target_dir)
+            .env("CARGO_INCREMENTAL", "0")
+            .env("CARGO_PROFILE_RELEASE_LTO", "fat")
+            .env("CARGO_PROFILE_RELEASE_CODEGEN_UNITS", "1")
+            .env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")),
+    )?;
+    Ok(target_dir.join(host).join("release"))
+}
+
+/// Returns the path of the tool that merges raw counts into a profile: `LLVM_PROFDATA` if set, or
+/// else the toolchain's own. The tool must come from the same LLVM version as the compiler.
+fn find_llvm_profdata() -> Result<PathBuf, String> {
+    if let Some(path) = std::env::var_os("LLVM_PROFDATA") {
+        return Ok(path.into());
+    }
+    let library = stdout(Command::new("rustc").args(["--print", "target-libdir"]))?;
+    let tool = Path::new(&library)
+        .with_file_name("bin")
+        .join("llvm-profdata");
+    if tool.exists() {
+        Ok(tool)
+    } else {
+        Err(format!(
+            "{} does not exist; run `rustup component add llvm-tools`, or set LLVM_PROFDATA to the \
+             tool of the LLVM version that `rustc -vV` shows",
+            tool.display()
+        ))
+    }
+}
+
+/// Returns the modification time of `file`. A missing file gives `None`, which sorts first.
+fn modified(file: &Path) -> Option<SystemTime> {
+    std::fs::metadata(file)
+        .and_then(|file| file.modified())
+        .ok()
+}
