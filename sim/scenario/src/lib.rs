@@ -45,6 +45,7 @@ pub mod asking;
 pub mod check;
 pub mod choices;
 mod constants;
+mod content_hash;
 mod deaths;
 mod deserializer;
 pub mod embedded;

@@ -11,6 +11,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::check;
+use crate::content_hash::content_hash;
 use crate::deserializer::deserialize;
 use crate::form::FileForm;
 use crate::layers::{self, Shelf, lay, layers, write_out};
@@ -30,6 +31,9 @@ pub struct Loaded {
     pub file: PathBuf,
     /// The scenario.
     pub scenario: Scenario,
+    /// A hash of everything in the scenario's definition that can affect its results. It ignores
+    /// `title`, `why` and comments, unless an edit moves a step to another line.
+    pub content_hash: u64,
     /// The warnings, in source order.
     pub warnings: Vec<Warning>,
 }
@@ -195,9 +199,10 @@ fn read(
         let scenario = read_cell(&name, document.clone(), &settings, names, &source, found);
         sort_by_position(&mut warnings);
         match scenario {
-            Ok(scenario) => Ok(Loaded {
+            Ok((scenario, content_hash)) => Ok(Loaded {
                 file: path.into(),
                 scenario,
+                content_hash,
                 warnings: warnings
                     .into_iter()
                     .map(|warning| Warning::new(source.clone(), warning))
@@ -212,8 +217,8 @@ fn read(
     cells.iter().map(read).collect()
 }
 
-/// Applies `settings` to a document and reads its scenario. `problems` are the errors found so far;
-/// warnings are appended to `warnings`.
+/// Applies `settings` to a document and returns its scenario and content hash. `problems` are the
+/// errors found so far; warnings are appended to `warnings`.
 fn read_cell<'i>(
     name: &str,
     mut document: Spanned<DeTable<'i>>,
@@ -221,7 +226,7 @@ fn read_cell<'i>(
     names: &Names,
     source: &Source,
     (mut problems, warnings): (Vec<Problem>, &mut Vec<Problem>),
-) -> Result<Scenario, Vec<Problem>> {
+) -> Result<(Scenario, u64), Vec<Problem>> {
     for setting in settings {
         problems.extend(setting.put(document.get_mut()).err());
     }
@@ -229,10 +234,10 @@ fn read_cell<'i>(
     problems.extend(errors);
     warnings.extend(unmatched);
     if problems.is_empty() {
-        return match deserialize_file(document) {
-            Ok(file) => check::check_with_warnings(name, file, source, warnings),
-            Err(error) => Err(vec![error]),
-        };
+        let file = deserialize_file(document.clone()).map_err(|error| vec![error])?;
+        let scenario = check::check_with_warnings(name, file, source, warnings)?;
+        let hash = content_hash(document.get_ref(), &scenario);
+        return Ok((scenario, hash));
     }
     if prune::prune(document.get_mut(), &problems)
         && let Ok(file) = deserialize_file(document)

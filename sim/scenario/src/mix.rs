@@ -3,6 +3,8 @@
 //! It uses weighted rendezvous hashing over the scenario names: a new file takes over some seeds,
 //! and every other seed keeps its scenario.
 
+use std::collections::BTreeMap;
+
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::library::Library;
@@ -16,6 +18,7 @@ pub const LEFT_OUT: [&str; 2] = ["negative/", "regressions/"];
 #[derive(Clone, Debug)]
 pub struct Mix {
     scenarios: Vec<Scenario>,
+    content_hashes: BTreeMap<String, u64>,
 }
 
 impl Mix {
@@ -28,15 +31,25 @@ impl Mix {
             .names()
             .into_iter()
             .filter(|name| !LEFT_OUT.iter().any(|folder| name.starts_with(folder)));
-        let scenarios: Result<Vec<Vec<Scenario>>, LoadError> =
-            names.map(|name| library.all(name, sets)).collect();
+        let (mut scenarios, mut content_hashes) = (Vec::new(), BTreeMap::new());
+        for name in names {
+            for loaded in library.load(name, sets)? {
+                if loaded.scenario.weight > 0 {
+                    content_hashes.insert(loaded.scenario.name.clone(), loaded.content_hash);
+                    scenarios.push(loaded.scenario);
+                }
+            }
+        }
         Ok(Self {
-            scenarios: scenarios?
-                .into_iter()
-                .flatten()
-                .filter(|scenario| scenario.weight > 0)
-                .collect(),
+            scenarios,
+            content_hashes,
         })
+    }
+
+    /// Returns each scenario with its [content hash](crate::load::Loaded::content_hash).
+    pub fn with_hashes(&self) -> impl Iterator<Item = (&Scenario, u64)> {
+        let scenarios = self.scenarios.iter();
+        scenarios.map(|scenario| (scenario, self.content_hashes[&scenario.name]))
     }
 
     /// Keeps only the scenarios that satisfy `wanted`. Only the seeds of removed scenarios are
