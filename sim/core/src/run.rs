@@ -35,7 +35,7 @@ use synod_check::trace::spacetime::Spacetime;
 use synod_check::trace::tale::{Line, Teller};
 use synod_check::verdict::court::Court;
 use synod_check::verdict::undecided::Undecided;
-use synod_check::verdict::{DETERMINISM, Failure, Judge, PORT};
+use synod_check::verdict::{Failure, Judge, PORT};
 use synod_reports::fingerprint::BEYOND_CONTRACT;
 use synod_reports::record::{RunRecord, Verdict};
 use synod_scenario::choices::overrides::Override;
@@ -48,11 +48,14 @@ mod chaos;
 mod closing;
 mod course;
 pub mod crash_points;
+mod determinism_check;
 mod fencing;
+pub mod final_verdict;
 mod recovery;
 
 pub use course::ACCOUNTED_BYTES_MAX;
 use course::{Frozen, Run};
+use final_verdict::Cause;
 
 /// Returns the source of random decisions for the plan's strategy and seed.
 fn oracle(plan: &Plan) -> Box<dyn Choices> {
@@ -201,6 +204,9 @@ pub fn judges(check: &str, checks: Checks, jury: &Jury) -> bool {
 
 /// Runs a plan to its end and checks it.
 ///
+/// Returns the raw verdict, so a failure that the scenario expects is still a failure. For the
+/// verdict that a sweep reports, use [`final_verdict::run_to_final_verdict`].
+///
 /// The verdict is inconclusive if the system under test is not in the catalog.
 #[must_use]
 pub fn run(spec: &RunSpec) -> RunOutcome {
@@ -254,11 +260,9 @@ fn run_branching(
         replay.plan.branches.clone_from(&branches);
         let mut outcome = run_judged(&replay, subject, new_checker());
         if matches!(outcome.record.verdict, Verdict::Pass | Verdict::Excused) {
-            outcome.record.verdict = Verdict::Nondeterministic;
-            outcome.record.check = Some(DETERMINISM.to_owned());
             let message = "a branch failed, but passed when it was replayed from the start; \
                            check that `Process::fork` copies all state";
-            outcome.record.message = Some(message.to_owned());
+            Cause::Nondeterminism.fail(&mut outcome.record, message.to_owned());
         }
         return RunOutcome {
             branches,

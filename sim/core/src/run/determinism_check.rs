@@ -1,0 +1,143 @@
+//! Re-runs a plan with different recording and instrumentation, which must not affect the outcome.
+
+use serde_json::{Map, Value};
+use synod_adapter::process::ProbeLevel;
+use synod_check::checkers::jury::CONTRACT;
+use synod_check::trace::tale::Line;
+use synod_reports::record::Verdict;
+
+use super::{Checks, Recording, RunOutcome, RunSpec, checks};
+use crate::world::tally::Milestone;
+
+/// The checks that learn of a log repair only through instrumentation events. Without those events
+/// they would report the accepts that a repair discards as lost.
+const CHECKS_NEEDING_REPAIR_EVENTS: [&str; 2] = ["promises", "proposals"];
+
+/// Executes `spec` again, and returns a failure message if the outcome differs from `first`.
+pub(super) fn mismatch(
+    spec: &RunSpec,
+    first: &RunOutcome,
+    execute: &mut dyn FnMut(&RunSpec) -> RunOutcome,
+) -> Option<String> {
+    // If the first run was a branching search, replay the branches that it found.
+    let mut spec = spec.clone();
+    spec.plan.branches.extend_from_slice(&first.branches);
+    let probe = rerun_probe(&spec, first.record.verdict);
+    let jury = if probe.tells_facts() {
+        spec.jury.clone()
+    } else {
+        spec.jury.without(&CHECKS_NEEDING_REPAIR_EVENTS, checks())
+    };
+    let record = match spec.record {
+        Recording::Nothing => Recording::Story,
+        _ => Recording::Nothing,
+    };
+    let second = execute(&RunSpec {
+        probe,
+        jury,
+        record,
+        ..spec.clone()
+    });
+    let difference = first_difference(first, &second, probe == spec.probe)?;
+    Some(format!(
+        "the run is not deterministic: {difference} in a re-run with recording toggled and \
+         instrumentation level {probe:?} instead of {:?}{}",
+        spec.probe,
+        divergence(&spec, execute).unwrap_or_default()
+    ))
+}
+
+/// Returns the instrumentation level of the re-run. The seed selects among the usable levels.
+///
+/// A run that did not pass keeps its level, because an assertion or a white-box check may have
+/// ended it. If assertions were off, they stay off, because a passing run may violate one.
+fn rerun_probe(spec: &RunSpec, verdict: Verdict) -> ProbeLevel {
+    let highest = if spec.jury.has(CONTRACT) && spec.checks == Checks::All {
+        ProbeLevel::Full
+    } else {
+        ProbeLevel::Facts
+    };
+    let levels: &[ProbeLevel] = match (verdict, &spec.bug) {
+        (Verdict::Pass, None) => &[ProbeLevel::Nothing, ProbeLevel::BugsOnly, highest],
+        (Verdict::Pass, Some(_)) => &[ProbeLevel::BugsOnly, highest],
+        _ => &[spec.probe],
+    };
+    let index = spec.plan.seed % levels.len() as u64;
+    levels[usize::try_from(index).expect("the index is below 3")]
+}
+
+/// Executes `spec` twice more and describes where the two event logs diverge, if they do.
+fn divergence(spec: &RunSpec, execute: &mut dyn FnMut(&RunSpec) -> RunOutcome) -> Option<String> {
+    let recorded = RunSpec {
+        record: Recording::Story,
+        ..spec.clone()
+    };
+    let [left, right] = [(); 2].map(|()| {
+        let mut log = execute(&recorded).tale;
+        log.retain(|line| !line.is_note());
+        log
+    });
+    let common = left.iter().zip(&right).take_while(|(a, b)| a == b).count();
+    if common == left.len().max(right.len()) {
+        return None;
+    }
+    let last_common = match common.checked_sub(1) {
+        Some(index) => format!("`{}`", left[index]),
+        None => "the beginning".to_owned(),
+    };
+    let [left, right] = [left, right].map(|log| {
+        log.get(common)
+            .map_or("nothing more".to_owned(), Line::to_string)
+    });
+    Some(format!(
+        "; two more runs diverge after {last_common}: one logs `{left}`, and the other logs `{right}`"
+    ))
+}
+
+/// Describes the first field in which two outcomes differ, starting with the digest.
+///
+/// Unless `same_probe` is set, memory use and the counters that depend on instrumentation are
+/// ignored.
+fn first_difference(first: &RunOutcome, second: &RunOutcome, same_probe: bool) -> Option<String> {
+    let fields = |outcome: &RunOutcome| {
+        let mut record = outcome.record.clone();
+        if !same_probe {
+            record.accounted_bytes = 0;
+            record.checks.clear();
+            record.deliveries.clear();
+            record.cells.clear();
+            record.states.clear();
+            record
+                .milestones
+                .retain(|name, _| !Milestone::named(name).is_some_and(Milestone::is_seen_in_facts));
+        }
+        let Ok(Value::Object(mut fields)) = serde_json::to_value(record) else {
+            unreachable!("a record serializes to a JSON object");
+        };
+        fields.insert("in_weather".to_owned(), outcome.in_weather.into());
+        fields
+    };
+    let (first, second) = (fields(first), fields(second));
+    let digest = ["digest".to_owned()];
+    let mut names = digest.iter().chain(first.keys()).chain(second.keys());
+    let name = names.find(|name| first.get(*name) != second.get(*name))?;
+    let value = |fields: &Map<String, Value>| match fields.get(name) {
+        None => "none".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(other) => other.to_string(),
+    };
+    let (first, second) = (value(&first), value(&second));
+    Some(format!("{name} was {first} in the first run and {second}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn checks_needing_repair_events_exist() {
+        for name in CHECKS_NEEDING_REPAIR_EVENTS {
+            assert!(checks().any(|check| check == name), "{name}");
+        }
+    }
+}
