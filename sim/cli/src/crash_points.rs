@@ -8,6 +8,7 @@ use synod_core::run::RunSpec;
 use synod_core::run::crash_points::{
     ALL_SUBSETS_UP_TO, Bounds, Crossed, Found, Survey, crash_points,
 };
+use synod_core::run::final_verdict::required_failure;
 use synod_core::world::watch::Window;
 use synod_reports::table::{self, grouped};
 use synod_scenario::choices::strike::Blow;
@@ -18,7 +19,7 @@ use synod_sweep::job::{origin_of, spec_of};
 use synod_sweep::outputs::OutputGuard;
 use synod_sweep::settings::{Judges, Settings, Target};
 use synod_sweep::shelf;
-use synod_sweep::source::{Source, expected};
+use synod_sweep::source::Source;
 
 use crate::exit;
 use crate::options::{Format, Global, RunOptions, document};
@@ -192,7 +193,7 @@ fn planned(settings: &Settings, arguments: &CrashPointsArgs) -> Result<Planned, 
     let mut source = shelf::open(settings)?;
     let drawn = source.plan(&Target::Scenario(name.clone(), arguments.seed))?;
     let (spec, judges) = spec_of(settings, drawn);
-    if let Some(check) = expected(&spec.plan, &spec.jury, spec.checks) {
+    if let Some(check) = required_failure(&spec.plan, &spec.jury, spec.checks) {
         return Err(format!(
             "`{name}` is there to fail `{check}`, and only a run that passes can be struck: take a \
              scenario without `fails`, such as {USUAL}"

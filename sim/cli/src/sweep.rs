@@ -17,7 +17,6 @@ use synod_reports::junit::Part;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Failure, Summary};
 use synod_sweep::build;
-use synod_sweep::calendar;
 use synod_sweep::coordinator::{self, Audience, Conduct, Outcome};
 use synod_sweep::folder::{self, Folder, JUNIT, RunInfo};
 use synod_sweep::known;
@@ -226,7 +225,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
             start: 0,
             end: u64::MAX,
         },
-        None => profile.seeds(calendar::days()),
+        None => profile.seeds(synod_sweep::seeds::days_since_epoch()),
     };
     // A small sweep looks for nondeterminism as well.
     settings.verify_seed = (settings.verify_ppm > 0).then_some(seeds.start);
@@ -265,7 +264,7 @@ fn begin(arguments: &SweepArgs) -> Result<Begun, String> {
     let path = arguments
         .out
         .clone()
-        .unwrap_or_else(|| Path::new(RUNS).join(calendar::run_id()));
+        .unwrap_or_else(|| Path::new(RUNS).join(old::run_id()));
     Ok(Begun {
         time: info.time,
         info,

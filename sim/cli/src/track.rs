@@ -99,7 +99,7 @@ fn swept(info: &RunInfo) -> String {
         // The title counts them.
         several => format!(" ({})", several.join(", ")),
     };
-    info.title() + &scenarios + &options_of(&info.settings)
+    info.tracking_key() + &scenarios + &options_of(&info.settings)
 }
 
 /// Reads the lines of the file; a missing file has none.

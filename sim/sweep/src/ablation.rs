@@ -1,5 +1,6 @@
-//! Which checks and which faults the detections of a bug need: each is made again with one check
-//! alone, and with one kind of fault left out.
+//! Determines which checks and fault kinds are needed to detect an injected bug.
+//!
+//! Each detection is re-run with each check alone, without each check, and without each fault kind.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +13,19 @@ use crate::pool::Broken;
 use crate::settings::{Settings, Target};
 use crate::trials::{Detection, Trials, fails, is_without};
 
-/// Of a bug's detections so many are looked into, at most.
-const TRIALS: usize = 10;
+/// The maximum number of detections that are studied per bug.
+const MAX_DETECTIONS: usize = 10;
 
-/// Looks into the first of these detections.
+/// Studies the first [`MAX_DETECTIONS`] detections in `found`.
 ///
 /// # Errors
-/// When the harness itself fails.
+/// Fails if the harness itself fails.
 pub(super) fn ablate(
     settings: &Settings,
     trials: &mut Trials<'_, '_>,
     found: &[Detection],
 ) -> Result<Ablation, Broken> {
-    let found = &found[..found.len().min(TRIALS)];
+    let found = &found[..found.len().min(MAX_DETECTIONS)];
     let targets: Vec<Target> = found.iter().map(|one| one.target.clone()).collect();
     let mut ablation = Ablation {
         detections: found.len() as u64,
@@ -35,8 +36,10 @@ pub(super) fn ablate(
     Ok(ablation)
 }
 
-/// Each check judges alone, and is left out. A detection needs the check without which all others together
-/// do not make it: the one that made it, or an audit in whose fork that one did.
+/// Re-runs the detections with each check alone, and with all other checks.
+///
+/// A detection needs a check if the other checks together miss it. That is either the check that
+/// reported the failure, or the audit in whose fork the failure occurred.
 fn by_check(
     settings: &Settings,
     trials: &mut Trials<'_, '_>,
@@ -45,26 +48,26 @@ fn by_check(
     ablation: &mut Ablation,
 ) -> Result<(), Broken> {
     let checks = settings.judges.unwrap_or_default().checks();
-    let judging: Vec<&str> = synod_core::run::checks()
+    let enabled: Vec<&str> = synod_core::run::checks()
         .filter(|check| judges(check, checks, &settings.only))
         .collect();
-    for check in judging.iter().copied() {
+    for check in enabled.iter().copied() {
         let mut part = Part::default();
         let alone = Settings {
             only: Jury::only([check]),
             ..settings.clone()
         };
-        // A panic ends a run as well, whoever judges.
+        // Compare the check's name, because a panic fails a run under any filter.
         let made_by = |line: &ResultLine| line.record.check.as_deref() == Some(check);
         let lines = trials.lines(&alone, targets)?;
         part.present = lines
             .iter()
             .filter(|line| fails(line) && made_by(line))
             .count() as u64;
-        if judging.len() == 1 {
+        if enabled.len() == 1 {
             part.needed = found.len() as u64;
         } else {
-            let others = judging.iter().copied().filter(|other| *other != check);
+            let others = enabled.iter().copied().filter(|other| *other != check);
             let without = Settings {
                 only: Jury::only(others),
                 ..settings.clone()
@@ -77,8 +80,10 @@ fn by_check(
     Ok(())
 }
 
-/// Each kind of fault is left out. A detection needs it when the run then passes, or fails without
-/// the bug as well, like a script that waits for what the fault does.
+/// Re-runs the detections without each fault kind.
+///
+/// A detection needs the kind if the run then passes. It also needs the kind if the run then fails
+/// even without the bug, as when a script waits for the fault's effect.
 fn by_fault(
     settings: &Settings,
     trials: &mut Trials<'_, '_>,
@@ -100,17 +105,17 @@ fn by_fault(
             without: vec![kind.to_owned()],
             ..settings.clone()
         };
-        let honest = Settings {
+        let without_bug = Settings {
             bug: None,
             ..without.clone()
         };
-        let still = trials.lines(&without, &targets)?;
-        let anyway = trials.lines(&honest, &targets)?;
+        let with_bug = trials.lines(&without, &targets)?;
+        let baseline = trials.lines(&without_bug, &targets)?;
         let mut part = Part::default();
-        for (still, anyway) in still.iter().zip(&anyway) {
-            if is_without(still, kind) {
+        for (with_bug, baseline) in with_bug.iter().zip(&baseline) {
+            if is_without(with_bug, kind) {
                 part.present += 1;
-                part.needed += u64::from(!fails(still) || fails(anyway));
+                part.needed += u64::from(!fails(with_bug) || fails(baseline));
             }
         }
         if part.present > 0 {

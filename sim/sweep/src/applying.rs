@@ -1,4 +1,4 @@
-//! Which scenarios mean something for a subject.
+//! Decides whether a scenario applies to a system under test.
 
 use std::collections::BTreeSet;
 
@@ -14,47 +14,56 @@ use synod_scenario::plan::{self, Plan};
 use crate::bug_card::{bugs, unknown};
 use crate::source::finds_its_aim;
 
-/// The names of those scenarios that are for a subject of their own while another one is under test: the one
-/// that was asked for, or else the default. They are left out, unless there are no others.
+/// Returns the names of the scenarios to skip because they were written for another engine than
+/// `asked`, or than `default` if none was requested. Skips nothing if no scenario would remain.
 #[must_use]
 pub fn of_others<'s>(
     asked: Option<&str>,
     default: &str,
     scenarios: impl IntoIterator<Item = &'s Scenario>,
 ) -> BTreeSet<String> {
-    let is_anothers = |own: &str| match asked {
+    let is_for_another_engine = |own: &str| match asked {
         Some(asked) => own != asked,
-        // Scenarios of a guest may be for several guests, each by its name.
+        // A third-party harness may have several engines, each selected by its own scenarios. So
+        // skip only the scenarios of the built-in engine.
         None => Some(own) == synod_scenario::embedded::subject() && own != default,
     };
-    let (others, rest): (Vec<_>, Vec<_>) = scenarios
-        .into_iter()
-        .partition(|scenario| scenario.subject.as_deref().is_some_and(is_anothers));
+    let (others, rest): (Vec<_>, Vec<_>) = scenarios.into_iter().partition(|scenario| {
+        scenario
+            .subject
+            .as_deref()
+            .is_some_and(is_for_another_engine)
+    });
     let left_out = others.iter().filter(|_| !rest.is_empty());
     left_out.map(|scenario| scenario.name.clone()).collect()
 }
 
-/// Why a scenario does not apply to the subject: the bug that is to be planted is another's; it
-/// relies on nothing that could be broken; its script asks for an operation that the subject does not have,
-/// or expects something of a fault that finds nobody, or of majorities that are no quorums; or the subject does
-/// not run in its clusters.
+/// Returns the reason why `scenario` does not apply to `subject`, or `None` if it applies.
+///
+/// A scenario does not apply in any of these cases:
+///
+/// - `subject` has no bug named `bug`.
+/// - The scenario violates the engine's assumptions, but `subject` declares none.
+/// - The scenario uses an option, an operation or a cluster size that `subject` does not support.
+/// - A generic script assumes majority quorums, but some majority is not a quorum of `subject`.
+/// - An expectation depends on a fault whose target cannot be identified in `subject`.
 #[must_use]
 pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario) -> Option<String> {
     if let Some(bug) = bug
         && !bugs(subject.name()).iter().any(|card| card.name == *bug)
     {
         return Some(format!(
-            "{} is of `{}`, in which there is no `{bug}`: {}",
+            "{} runs on `{}`, which has no bug `{bug}`: {}",
             scenario.name,
             subject.name(),
             unknown(subject.name(), bug)
         ));
     }
     let beyond = scenario.network.beyond_contract.as_ref();
-    let relies = Contract::of(subject) != Contract::default();
-    if beyond.is_some_and(|beyond| *beyond.get_ref()) && !relies {
+    let has_assumptions = Contract::of(subject) != Contract::default();
+    if beyond.is_some_and(|beyond| *beyond.get_ref()) && !has_assumptions {
         return Some(format!(
-            "{} is to go beyond the contract, and `{}` relies on nothing that could be broken",
+            "{} sets `network.beyond-contract`, but `{}` declares no assumptions to violate",
             scenario.name,
             subject.name()
         ));
@@ -64,13 +73,13 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
         let setting = own.iter().find(|setting| setting.name == name);
         setting.is_some_and(|setting| setting.values.contains(&value.as_str()))
     };
-    let strange = scenario.own.iter().find(|(name, choice)| {
+    let unsupported = scenario.own.iter().find(|(name, choice)| {
         let mut values = choice.0.iter();
         !values.all(|value| is_known(name, value))
     });
-    if let Some((name, _)) = strange {
+    if let Some((name, _)) = unsupported {
         return Some(format!(
-            "{} sets `subject.{name}`, which `{}` does not know, or not with that value",
+            "{} sets `subject.{name}`, which `{}` does not support, or not with that value",
             scenario.name,
             subject.name()
         ));
@@ -83,7 +92,7 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
     };
     if let Some(step) = scenario.steps.iter().find(lacks) {
         return Some(format!(
-            "{}: line {} asks for an operation that `{}` does not have",
+            "{}: line {} invokes an operation that `{}` does not support",
             scenario.name,
             step.line,
             subject.name()
@@ -93,7 +102,7 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
     let replicas = scenario.replicas();
     if replicas.min() < fewest.into() || replicas.max() > most.into() {
         return Some(format!(
-            "{} has clusters of {} to {} replicas, and `{}` runs with {fewest} to {most}",
+            "{} uses clusters of {} to {} replicas, but `{}` supports {fewest} to {most}",
             scenario.name,
             replicas.min(),
             replicas.max(),
@@ -101,27 +110,27 @@ pub fn lacking(subject: &dyn Subject, bug: Option<&String>, scenario: &Scenario)
         ));
     }
     let plan = draw(scenario, 0);
-    let is_anybodys = scenario.subject.is_none() && scenario.repro.is_none();
-    if is_anybodys && counts_on_majorities(&plan, subject) {
+    let is_generic = scenario.subject.is_none() && scenario.repro.is_none();
+    if is_generic && assumes_majority_quorums(&plan, subject) {
         return Some(format!(
-            "{} expects something after a fault, and a majority of `{name}` need not be a quorum; a script that \
-             is written for its quorums says `subject = \"{name}\"`",
+            "{} has an expectation after a fault, but a majority of `{name}` need not be a quorum; \
+             set `subject = \"{name}\"` if the script is written for its quorums",
             scenario.name,
             name = subject.name()
         ));
     }
-    let (line, kind) = missed(&plan, subject)?;
+    let (line, kind) = first_untargetable_fault(&plan, subject)?;
     Some(format!(
-        "{}: what is expected rests on `{kind}` in line {line}, and what that aims at cannot be made \
-         out in `{}`: nobody leads, or its reader names no such messages or shows no media, or \
-         nobody campaigns when asked",
+        "{}: an expectation depends on `{kind}` in line {line}, whose target cannot be identified \
+         in `{}`: the engine has no leader, cannot be asked to campaign, or has no reader for \
+         these messages or for its storage",
         scenario.name,
         subject.name()
     ))
 }
 
-/// Whether the script expects something of whoever a fault has left, while some majority is no quorum.
-fn counts_on_majorities(plan: &Plan, subject: &dyn Subject) -> bool {
+/// Whether the script has an expectation after a fault, and some majority is not a quorum.
+fn assumes_majority_quorums(plan: &Plan, subject: &dyn Subject) -> bool {
     let verbs = plan.script.iter().map(|step| &step.verb);
     let mut after = verbs.skip_while(|verb| !matches!(verb, plan::Verb::Inject { .. }));
     let expects = after.any(|verb| match verb {
@@ -134,12 +143,12 @@ fn counts_on_majorities(plan: &Plan, subject: &dyn Subject) -> bool {
     expects && majorities.any(|majority| !short_of(&quorums, &majority).is_empty())
 }
 
-/// The first scripted fault that does not find its aim, where the script expects something afterwards:
-/// that would be judged as if the fault had struck.
+/// Returns the line and kind of the first scripted fault that has no identifiable target and is
+/// followed by an expectation. The expectation would wrongly assume that the fault took effect.
 ///
-/// Where nobody leads, each fault finds somebody for a leader, and two of them not always the same:
-/// what one operation ends as may rest on that.
-fn missed(plan: &Plan, subject: &dyn Subject) -> Option<(u32, &'static str)> {
+/// In a leaderless engine, each fault that selects by role picks its own stand-in for the leader.
+/// Two such faults may disagree, which can change the expected result of an operation.
+fn first_untargetable_fault(plan: &Plan, subject: &dyn Subject) -> Option<(u32, &'static str)> {
     let finds = finds_its_aim(Some(subject));
     let by_role = |who: &Who| matches!(who, Who::Leader | Who::Others | Who::Follower);
     let (mut missed, mut role, mut guessed) = (None, false, None);
@@ -187,17 +196,17 @@ mod tests {
     }
 
     #[test]
-    fn what_is_expected_of_a_fault_that_finds_nobody_is_not_judged() {
-        for (name, rests_on) in [
-            ("storage/last-copy", "rests on `power-loss` in line"),
-            ("liveness/chosen-by-the-dead", "rests on `lose` in line"),
-            ("safety/stalled-leader-cut-off", "nobody leads"),
+    fn expectation_after_an_untargetable_fault_makes_a_scenario_inapplicable() {
+        for (name, reason) in [
+            ("storage/last-copy", "depends on `power-loss` in line"),
+            ("liveness/chosen-by-the-dead", "depends on `lose` in line"),
+            ("safety/stalled-leader-cut-off", "has no leader"),
         ] {
             let why = why_not(name, &Abd).unwrap_or_default();
-            assert!(why.contains(rests_on), "{name}: {why}");
+            assert!(why.contains(reason), "{name}: {why}");
             assert_eq!(why_not(name, &Synod), None);
         }
-        // No fault of theirs needs a reader, or nothing of it is expected.
+        // In these scenarios, no expectation depends on a fault that needs a reader.
         for name in [
             "safety/stale-read",
             "safety/weather-3",
@@ -208,9 +217,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_asked_of_one_engine_is_asked_of_no_other() {
+    fn scenarios_for_another_engine_are_skipped() {
         let library = Library::standard(&names()).unwrap_or_else(|error| panic!("{error}"));
-        let [synods, anybodys, naive] = [
+        let [synods, generic, naive] = [
             "liveness/hung-disk-hands-over",
             "liveness/hung-disk",
             "negative/primary-copy-paused",
@@ -219,7 +228,7 @@ mod tests {
             let scenario = library.get(name);
             scenario.unwrap_or_else(|error| panic!("{error}"))
         });
-        let all = [synods.clone(), anybodys, naive.clone()];
+        let all = [synods.clone(), generic, naive.clone()];
         let others = |asked, default| Vec::from_iter(of_others(asked, default, &all));
         assert_eq!(others(None, "guest"), [&synods.name[..]]);
         assert_eq!(others(Some("synod"), "guest"), [&naive.name[..]]);
@@ -227,14 +236,14 @@ mod tests {
             others(Some("abd"), "synod"),
             [&synods.name[..], &naive.name]
         );
-        // Which of its engines a guest's scenario is for is its own affair.
+        // Without `--subject`, a scenario may select any engine other than the built-in one.
         assert_eq!(others(None, "synod"), [""; 0]);
         let alone = of_others(Some("abd"), "synod", &[synods]);
-        assert!(alone.is_empty(), "nothing else was named");
+        assert!(alone.is_empty(), "the only scenario is never skipped");
     }
 
     #[test]
-    fn settings_of_another_engine_are_left_out() {
+    fn unknown_engine_option_makes_a_scenario_inapplicable() {
         let mut scenario = Library::standard(&names())
             .and_then(|library| library.get("smoke/healthy-3"))
             .unwrap_or_else(|error| panic!("{error}"));
@@ -248,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn clusters_and_quorums_that_a_subject_does_not_have_are_left_out() {
+    fn unsupported_cluster_sizes_and_quorums_make_a_scenario_inapplicable() {
         struct Pairs;
         impl Subject for Pairs {
             fn name(&self) -> &'static str {
@@ -272,7 +281,7 @@ mod tests {
         }
         let why = |name| why_not(name, &Pairs).unwrap_or_default();
         assert!(why("storage/lone-replica").contains("clusters of 1 to 1 replicas"));
-        assert!(why("safety/weather-5").contains("`pairs` runs with 2 to 4"));
+        assert!(why("safety/weather-5").contains("`pairs` supports 2 to 4"));
         assert_eq!(why("safety/weather-3"), "");
         assert!(why("safety/stale-read").contains("need not be a quorum"));
         let library = Library::standard(&names());

@@ -1,10 +1,10 @@
-//! The bugs that can be planted in a subject, as the command line shows them.
+//! Lists the injectable bugs of a system under test for the command line.
 
 use synod_adapter::catalog;
 use synod_adapter::process::Card;
 use synod_reports::hunt::BugCard;
 
-/// The bugs of a subject; none when bugs cannot be planted in it.
+/// Returns the injectable bugs of `subject`. The list is empty if `subject` is unknown.
 #[must_use]
 pub fn bugs(subject: &str) -> Vec<BugCard> {
     let shown = |card: Card| BugCard {
@@ -19,12 +19,12 @@ pub fn bugs(subject: &str) -> Vec<BugCard> {
     cards.unwrap_or_default().into_iter().map(shown).collect()
 }
 
-/// What to say about a bug that is not there: the names that are like it.
+/// Returns the error message for an unknown bug name, with the closest match if there is one.
 #[must_use]
 pub fn unknown(subject: &str, name: &str) -> String {
     let cards = bugs(subject);
     if cards.is_empty() {
-        return format!("no bugs can be planted in `{subject}`");
+        return format!("`{subject}` has no injectable bugs");
     }
     let mut near: Vec<(f64, &str)> = cards
         .iter()
@@ -33,10 +33,10 @@ pub fn unknown(subject: &str, name: &str) -> String {
         .collect();
     near.sort_by(|one, two| two.0.total_cmp(&one.0));
     match near.first() {
-        Some((_, likely)) => format!(
-            "no bug is called `{name}`; did you mean `{likely}`? (all of them: synod bugs list)"
-        ),
-        None => format!("no bug is called `{name}`; see `synod bugs list`"),
+        Some((_, likely)) => {
+            format!("unknown bug `{name}`; did you mean `{likely}`? (see `synod bugs list`)")
+        }
+        None => format!("unknown bug `{name}`; see `synod bugs list`"),
     }
 }
 
@@ -45,12 +45,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_name_is_met_with_a_near_one() {
+    fn misspelt_bug_name_gets_a_suggestion() {
         assert!(
             unknown("synod", "accept-bellow-promise")
                 .contains("did you mean `accept-below-promise`")
         );
         assert!(unknown("synod", "zzz").contains("bugs list"));
-        assert_eq!(unknown("other", "x"), "no bugs can be planted in `other`");
+        assert_eq!(unknown("other", "x"), "`other` has no injectable bugs");
     }
 }

@@ -1,4 +1,4 @@
-//! Which build this is.
+//! The version and identity of the running build.
 
 use std::sync::OnceLock;
 
@@ -21,7 +21,7 @@ pub struct BuildInfo {
 
 inventory::collect!(BuildInfo);
 
-/// The facts about this build. They are unknown in a program that does not link `synod-sim`.
+/// Returns the facts about this build. They are unknown if the program does not link `synod-sim`.
 #[must_use]
 pub fn info() -> &'static BuildInfo {
     inventory::iter::<BuildInfo>().next().unwrap_or(&BuildInfo {
@@ -35,17 +35,18 @@ pub fn info() -> &'static BuildInfo {
 /// The version of the package.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// What tells builds apart: digests are comparable only where it is equal. The source hash, and with guests,
-/// whose sources nobody here knows, a hash of the whole program: each build of a guest is another.
+/// Returns the build's identity. Digests are comparable only between builds of equal identity.
+///
+/// This is the hash of Synod's sources. If third-party engines are linked in, their sources are
+/// unknown, so it is the hash of the executable instead.
 #[must_use]
 pub fn identity() -> &'static str {
-    static WITH_GUESTS: OnceLock<String> = OnceLock::new();
+    static EXECUTABLE_HASH: OnceLock<String> = OnceLock::new();
     if catalog::guests().is_empty() {
         return info().source_hash;
     }
-    WITH_GUESTS.get_or_init(|| {
+    EXECUTABLE_HASH.get_or_init(|| {
         let program = std::env::current_exe().and_then(std::fs::read);
-        // A program that cannot be read is like no other.
         program.map_or_else(
             |_| "unknown".to_owned(),
             |bytes| format!("{:016x}", xxh3_64(&bytes)),

@@ -1,4 +1,4 @@
-//! A worker as the pool sees it: a process that is handed items, heard, and ended.
+//! The coordinator's handle on one worker process.
 
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use synod_check::verdict::{CRASH, HANG, OUT_OF_MEMORY};
+use synod_core::run::final_verdict::Cause;
 use synod_core::vigil::STEP_OF;
 
 use crate::cost::cpu_of;
@@ -18,62 +18,70 @@ use crate::memory::is_refusal;
 use crate::settings::{Item, Settings};
 use crate::worker::{AFTER_A_DEATH, Said};
 
-/// In the environment of a process that makes runs. Memory that one frees the next one needs: given back to the
-/// system in between, it costs a sixteenth of a sweep's time in page faults.
+/// The environment variable that keeps the allocator from returning freed memory to the system.
+/// The next run needs that memory again, and the page faults would cost about 6% of a sweep's time.
 pub const KEEPS_MEMORY: (&str, &str) = ("MIMALLOC_PURGE_DELAY", "-1");
 
-/// What ended the wait for a worker's next line.
+/// The result of waiting for a worker's next message.
 pub enum Heard {
-    /// It said this.
+    /// The worker sent a message.
     Said(Said),
-    /// Its output is closed.
+    /// The worker closed its standard output.
     Gone,
-    /// Nothing came for a moment.
+    /// The wait timed out.
     Nothing,
 }
 
-/// A run that waits, and uses no CPU time, has so many times as long on the wall clock.
+/// The wall time limit of a run, as a multiple of its CPU time limit.
 const WALL_FACTOR: u32 = 10;
 
-/// The last lines of standard error that are kept.
-const WORDS_MAX: usize = 20;
+/// The number of trailing lines of standard error that are kept.
+const MAX_STDERR_LINES: usize = 20;
 
-/// A worker as its lane sees it.
+/// A worker process and the threads that read its output.
 pub struct Child {
     process: std::process::Child,
     stdin: Option<ChildStdin>,
-    said: Receiver<Said>,
-    words: Arc<Mutex<Words>>,
-    listener: Option<std::thread::JoinHandle<()>>,
+    messages: Receiver<Said>,
+    diagnostics: Arc<Mutex<Diagnostics>>,
+    stderr_reader: Option<std::thread::JoinHandle<()>>,
     shows_printed: bool,
-    /// When its current run began, on the wall clock and by the worker's CPU time.
+    /// The wall time and the worker's CPU time at the start of the current run.
     began: (Instant, Option<Duration>),
 }
 
-/// What a worker said on standard error.
+/// The diagnostics collected from a worker's standard error.
 #[derive(Default)]
-struct Words {
+struct Diagnostics {
     last: VecDeque<String>,
-    /// It was refused memory.
-    refused: bool,
-    /// The last step that it told.
+    /// Whether an allocation failed.
+    allocation_failed: bool,
+    /// The last replica step that the worker logged.
     step: Option<String>,
 }
 
-/// What became of a run that did not come to an end: the check's name, and words for people.
+/// The reason why a run was lost.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Death {
-    /// `hang`, `crash` or `out-of-memory`.
+    /// The check name: `hang`, `crash` or `out-of-memory`.
     pub check: &'static str,
-    /// What is known of it.
+    /// The failure message.
     pub words: String,
 }
 
+impl Death {
+    const fn new(cause: Cause, words: String) -> Self {
+        let check = cause.check_name();
+        Self { check, words }
+    }
+}
+
 impl Child {
-    /// Starts a worker and tells it the settings. `after_death`: another one died of its first run.
+    /// Starts a worker and sends it the settings. Set `after_death` if its first job killed the
+    /// previous worker; see [`AFTER_A_DEATH`].
     ///
     /// # Errors
-    /// When the program cannot be started.
+    /// Fails if the program cannot be started.
     pub fn start(
         program: &PathBuf,
         arguments: &[String],
@@ -92,7 +100,7 @@ impl Child {
             .stderr(Stdio::piped());
         #[cfg(unix)]
         {
-            // Ctrl-C is for the coordinator, which then decides about its workers.
+            // Only the coordinator should receive Ctrl-C. It then stops the workers itself.
             use std::os::unix::process::CommandExt as _;
             command.process_group(0);
         }
@@ -100,51 +108,51 @@ impl Child {
         let shows_printed = settings.shows_printed;
         let printed = move |line: &str| {
             if shows_printed {
-                // Who does not read it has no use for it.
+                // A closed standard error must not fail the sweep.
                 let _ = writeln!(std::io::stderr(), "{}", inert(line));
             }
         };
-        let (sender, said) = mpsc::channel();
-        let stdout = process.stdout.take().expect("it was asked for");
+        let (sender, messages) = mpsc::channel();
+        let stdout = process.stdout.take().expect("stdout is piped");
         std::thread::spawn(move || {
             for line in lines_of(stdout) {
-                match Said::parse(&line).map(|said| sender.send(said)) {
+                match Said::parse(&line).map(|message| sender.send(message)) {
                     None => printed(&line),
                     Some(Ok(())) => {}
                     Some(Err(_)) => return,
                 }
             }
         });
-        let words = Arc::new(Mutex::new(Words::default()));
-        let (heard, pipe) = (
-            Arc::clone(&words),
-            process.stderr.take().expect("it was asked for"),
+        let diagnostics = Arc::new(Mutex::new(Diagnostics::default()));
+        let (shared, pipe) = (
+            Arc::clone(&diagnostics),
+            process.stderr.take().expect("stderr is piped"),
         );
-        let listener = std::thread::spawn(move || {
+        let stderr_reader = std::thread::spawn(move || {
             for line in lines_of(pipe) {
-                let mut words = heard.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut diagnostics = shared.lock().unwrap_or_else(PoisonError::into_inner);
                 if let Some(step) = line.strip_prefix(STEP_OF) {
-                    words.step = Some(step.to_owned());
+                    diagnostics.step = Some(step.to_owned());
                     continue;
                 }
                 printed(&line);
-                words.refused |= is_refusal(&line);
-                if words.last.len() == WORDS_MAX {
-                    words.last.pop_front();
+                diagnostics.allocation_failed |= is_refusal(&line);
+                if diagnostics.last.len() == MAX_STDERR_LINES {
+                    diagnostics.last.pop_front();
                 }
-                words.last.push_back(line);
+                diagnostics.last.push_back(line);
             }
         });
         let mut child = Self {
             stdin: process.stdin.take(),
             began: (Instant::now(), cpu_of(process.id())),
             process,
-            said,
-            words,
-            listener: Some(listener),
+            messages,
+            diagnostics,
+            stderr_reader: Some(stderr_reader),
             shows_printed,
         };
-        // A worker that is already dead is noticed at the first hearing.
+        // If the worker is already dead, the first call of `hear` detects that.
         let _ = child.write(settings);
         Ok(child)
     }
@@ -153,13 +161,13 @@ impl Child {
         let Some(stdin) = &mut self.stdin else {
             return Err(std::io::ErrorKind::BrokenPipe.into());
         };
-        let mut line = serde_json::to_string(value).expect("plain data");
+        let mut line = serde_json::to_string(value).expect("the value serializes to JSON");
         line.push('\n');
         stdin.write_all(line.as_bytes())
     }
 
-    /// Hands items over. That a worker is gone is heard, not felt: its last reports may still be in
-    /// the pipe.
+    /// Sends jobs to the worker. A write error is not reported: the pipe may still hold reports of
+    /// a dead worker, so its death is left for [`Self::hear`] to detect.
     pub fn hand<'i>(&mut self, items: impl Iterator<Item = &'i Item>) {
         for item in items {
             if self.write(item).is_err() {
@@ -168,117 +176,113 @@ impl Child {
         }
     }
 
-    /// What it says next, waiting a moment for it.
+    /// Waits up to 100 ms for the worker's next message.
     pub fn hear(&self) -> Heard {
-        match self.said.recv_timeout(Duration::from_millis(100)) {
-            Ok(said) => Heard::Said(said),
+        match self.messages.recv_timeout(Duration::from_millis(100)) {
+            Ok(message) => Heard::Said(message),
             Err(RecvTimeoutError::Timeout) => Heard::Nothing,
             Err(RecvTimeoutError::Disconnected) => Heard::Gone,
         }
     }
 
-    /// Ends a worker that has nothing to do.
+    /// Shuts down an idle worker by closing its standard input.
     pub fn finish(&mut self) {
         self.stdin = None;
         self.wait();
     }
 
-    /// Ends a worker, whatever it is doing.
+    /// Kills the worker.
     pub fn kill(&mut self) {
         let _ = self.process.kill();
         self.wait();
     }
 
-    /// Until it has ended, and all is shown that is to be.
+    /// Waits until the worker has exited and any forwarded output has been printed.
     fn wait(&mut self) {
         let _ = self.process.wait();
-        if let Some(listener) = self.listener.take_if(|_| self.shows_printed) {
-            let _ = listener.join();
+        if let Some(stderr_reader) = self.stderr_reader.take_if(|_| self.shows_printed) {
+            let _ = stderr_reader.join();
         }
     }
 
-    /// A run begins.
+    /// Restarts the timers for a new run.
     pub fn begins(&mut self) {
         self.began = (Instant::now(), cpu_of(self.process.id()));
     }
 
-    /// Whether the current run has had its time: CPU time, so that a busy machine is no hang. One
-    /// that waits for what never comes uses none, and has [`WALL_FACTOR`] times as long.
+    /// Returns a hang if the current run has used `most` CPU time.
+    ///
+    /// Measuring CPU time keeps a busy machine from causing false hangs. A blocked run uses no CPU
+    /// time, so it is limited to ten times as much wall time.
     #[must_use]
     pub fn overdue(&self, most: Duration) -> Option<Death> {
         let wall = self.began.0.elapsed();
         let cpu = self.began.1.zip(cpu_of(self.process.id()));
         let used = cpu.map_or(wall, |(before, now)| now.saturating_sub(before));
         let words = if used >= most {
-            format!("no end after {most:?} of CPU time")
+            format!("the run did not finish within {most:?} of CPU time")
         } else if wall >= most * WALL_FACTOR {
-            format!("no end after {:?}, most of it waiting", most * WALL_FACTOR)
+            let limit = most * WALL_FACTOR;
+            format!("the run did not finish within {limit:?} of wall time, and was mostly blocked")
         } else {
             return None;
         };
-        Some(Death { check: HANG, words })
+        Some(Death::new(Cause::Hang, words))
     }
 
-    /// How a worker died, and the last that it said about it.
+    /// Reaps a worker whose output has closed, and classifies its death from its exit status and
+    /// standard error.
     pub fn last_words(&mut self) -> Death {
         self.stdin = None;
-        // Its output is closed; if it is still there, it is of no use.
+        // Give the worker time to exit. If it is still alive, it is useless without its output.
         std::thread::sleep(Duration::from_millis(20));
-        let ended = match self.process.try_wait() {
+        let status = match self.process.try_wait() {
             Ok(Some(status)) => status.to_string(),
             _ => {
                 self.kill();
                 "its output closed".to_owned()
             }
         };
-        if let Some(listener) = self.listener.take() {
-            let _ = listener.join();
+        if let Some(stderr_reader) = self.stderr_reader.take() {
+            let _ = stderr_reader.join();
         }
-        let words = self.words.lock().unwrap_or_else(PoisonError::into_inner);
-        let step = words.step.as_ref();
+        let diagnostics = self
+            .diagnostics
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let step = diagnostics.step.as_ref();
         let step = step.map_or_else(String::new, |step| format!(" in a step of {step}"));
-        if words.refused {
-            // How much was asked for at last says less than it seems.
-            return Death {
-                check: OUT_OF_MEMORY,
-                words: format!("the worker was refused memory past its address space{step}"),
-            };
+        if diagnostics.allocation_failed {
+            // The size of the failed allocation is omitted, because it is rarely the cause.
+            let message = format!("the worker exceeded its address space limit{step}");
+            return Death::new(Cause::OutOfMemory, message);
         }
-        if let Some(said) = words
+        let mut lines = diagnostics.last.iter();
+        if let Some(message) = lines.find_map(|line| line.strip_prefix(ENDLESS)) {
+            return Death::new(Cause::Hang, message.to_owned());
+        }
+        let last_line = diagnostics
             .last
             .iter()
-            .find_map(|line| line.strip_prefix(ENDLESS))
-        {
-            return Death {
-                check: HANG,
-                words: said.to_owned(),
-            };
-        }
-        let said = words
-            .last
-            .iter()
-            .filter(|line| !line.starts_with("note:"))
-            .map(|line| without_thread(line))
-            .next_back();
-        Death {
-            check: CRASH,
-            words: said.map_or_else(
-                || format!("the worker died{step}: {ended}"),
-                |said| format!("the worker died{step}: {ended}: {said}"),
-            ),
-        }
+            .rfind(|line| !line.starts_with("note:"));
+        let detail =
+            last_line.map_or_else(String::new, |line| format!(": {}", without_thread_id(line)));
+        Death::new(
+            Cause::Crash,
+            format!("the worker died{step}: {status}{detail}"),
+        )
     }
 }
 
-/// The lines that come through a pipe and are not blank. A subject may print bytes that are no text.
+/// Returns the non-blank lines of a pipe. The system under test may print invalid UTF-8.
 fn lines_of(pipe: impl Read) -> impl Iterator<Item = String> {
     let lines = BufReader::new(pipe).split(b'\n').map_while(Result::ok);
     let lines = lines.map(|line| String::from_utf8_lossy(line.trim_ascii_end()).into_owned());
     lines.filter(|line| !line.is_empty())
 }
 
-/// A line of Rust's about a thread, without the thread's number, which is never the same.
-fn without_thread(line: &str) -> String {
+/// Removes the thread id from a message of the Rust runtime, because it differs between processes.
+fn without_thread_id(line: &str) -> String {
     let mut out = String::new();
     for word in line.split_whitespace() {
         let number = word

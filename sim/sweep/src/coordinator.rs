@@ -1,8 +1,8 @@
-//! A sweep from beginning to end: hands runs to a pool, tells them in seed order, and keeps what is
-//! needed to repeat the failing ones.
+//! Drives a sweep: hands runs to the worker pool, records the results in seed order, and saves the
+//! artifacts of failing runs.
 //!
-//! What it writes is a function of [`RunInfo`] alone, times apart: any number of jobs, any number
-//! of interruptions and resumptions, the same bytes.
+//! Apart from timings, the output depends only on the [`RunInfo`]. It is byte-identical for any
+//! number of workers, interruptions and resumptions.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use synod_check::verdict::HARNESS;
+use synod_core::run::final_verdict::Cause;
 use synod_reports::line::ResultLine;
 use synod_reports::summary::{Cost, Failure, Summary};
 use synod_reports::tally::Tally;
@@ -26,50 +26,48 @@ use crate::roster::Roster;
 use crate::settings::{Item, Keep};
 use crate::spent::{SAVE_INTERVAL, Spent};
 
-/// How a sweep is made; none of this changes its results, [`Self::time`] apart, which ends them
-/// sooner.
+/// The execution options of a sweep. They do not change the result of any run that finishes.
 pub struct Conduct<'a> {
-    /// How many workers.
+    /// The number of workers.
     pub jobs: usize,
-    /// Hand out no new runs after this long.
+    /// The wall time after which no new run starts.
     pub time: Option<Duration>,
-    /// A run that takes longer than this does not end.
+    /// The CPU time after which a run counts as hung.
     pub hang_after: Duration,
-    /// Set by Ctrl-C.
+    /// Set on Ctrl-C to stop the sweep.
     pub interrupted: &'a AtomicBool,
-    /// The places of the runs that an earlier, interrupted sweep of the same [`RunInfo`] made.
+    /// When resuming, the indexes of the runs that have already finished.
     pub known: BTreeSet<u64>,
-    /// Their results, in order.
+    /// The results of the finished runs, in order.
     pub results: Box<dyn Iterator<Item = Placed> + 'a>,
-    /// What those runs cost. A CPU time of 0 means unknown, and is estimated from the new runs.
+    /// The cost of the finished runs. A CPU time of 0 means unknown, and is estimated from the new
+    /// runs.
     pub known_cost: Cost,
 }
 
-/// Told of a sweep as it goes.
+/// Receives the results and the progress of a running sweep.
 pub trait Audience {
-    /// A run's line, in seed order.
+    /// Called with each result, in seed order.
     fn line(&mut self, line: &ResultLine);
 
-    /// So many runs are done, in whatever order; `failed` of them failed.
+    /// Called whenever a run finishes, with the numbers of finished and of failed runs.
     fn progress(&mut self, done: u64, failed: u64);
 }
 
-/// What a sweep gave.
+/// The result of a sweep.
 #[derive(Debug)]
 pub struct Outcome {
-    /// The totals.
+    /// The aggregated results.
     pub summary: Summary,
-    /// Something about the harness that failed, in words.
+    /// A message for each failure of the harness itself.
     pub broken: Vec<String>,
-    /// The first thing that could not be written into the folder, in words: it does not hold all
-    /// results.
+    /// The first error in writing the result folder. If set, the folder is incomplete.
     pub unwritten: Option<String>,
-    /// A failing run came out otherwise when it was repeated for its reproducer.
+    /// The failures whose run gave a different result when it was re-run to record artifacts.
     pub repeated_otherwise: Vec<Failure>,
 }
 
-/// Makes the sweep. `folder` is none when it cannot be written: the results then exist in what is
-/// returned and in what the audience saw.
+/// Runs a sweep. Without a `folder`, the results go only to `audience` and the returned summary.
 pub fn sweep(
     info: &RunInfo,
     conduct: Conduct<'_>,
@@ -79,11 +77,11 @@ pub fn sweep(
 ) -> Outcome {
     let (began, cpu_before) = (Instant::now(), cpu_of_all());
     let mut broken = Vec::new();
-    let unread = RefCell::new(None);
-    let read = |line: Placed| line.map_err(|error| unread.replace(Some(error))).ok();
+    let read_error = RefCell::new(None);
+    let read = |line: Placed| line.map_err(|error| read_error.replace(Some(error))).ok();
     let mut order = Reorder::knowing(conduct.results.map_while(read));
     let (known, roster) = (conduct.known, Roster::of(info));
-    let mut ledger = Ledger {
+    let mut recorder = ResultRecorder {
         tally: Tally::knowing(&info.known),
         folder,
         audience,
@@ -100,7 +98,7 @@ pub fn sweep(
     let mut next_save = began;
     let waiting = Waiting::default();
     let mut repeats = Repeats::new(roster, &waiting);
-    let mut enough = ledger.drain(&mut order, &mut repeats).is_break();
+    let mut reached_max_fail = recorder.drain(&mut order, &mut repeats).is_break();
     let mut places = (0..roster.size()).filter(|place| !known.contains(place));
     let mut next = || {
         repeats::next(&waiting).or_else(|| {
@@ -118,7 +116,7 @@ pub fn sweep(
         until: conduct.time.and_then(|time| began.checked_add(time)),
         halt: conduct.interrupted,
     };
-    if !enough {
+    if !reached_max_fail {
         let worked = pool.work(place_of_work, &mut next, &mut |report| {
             let cost = &mut spent.cost;
             let cpu = Duration::from_nanos(report.cpu_ns).as_secs_f64();
@@ -130,44 +128,43 @@ pub fn sweep(
                 .entry(report.line.record.scenario.clone())
                 .or_default() += cpu;
             if Repeats::is_one(&report) {
-                ledger.keep(&mut repeats, &report);
+                recorder.keep(&mut repeats, &report);
                 return ControlFlow::Continue(());
             }
             spent.runs += 1;
             if Instant::now() >= next_save {
-                ledger.write(|folder| spent.save(folder.path()));
+                recorder.write(|folder| spent.save(folder.path()));
                 next_save = Instant::now() + SAVE_INTERVAL;
             }
             seen.0 += 1;
             seen.1 += u64::from(report.line.record.verdict.is_failure());
-            ledger.audience.progress(seen.0, seen.1);
+            recorder.audience.progress(seen.0, seen.1);
             order.push(report.number, report.line);
-            let flow = ledger.drain(&mut order, &mut repeats);
-            enough = flow.is_break();
+            let flow = recorder.drain(&mut order, &mut repeats);
+            reached_max_fail = flow.is_break();
             flow
         });
         broken.extend(worked.err().map(|Broken(reason)| reason));
     }
     let interrupted = conduct.interrupted.load(Ordering::Relaxed);
-    if !enough {
-        // With the sweep cut short, what lies beyond a gap is kept as well: a resumed sweep fills
-        // the gap.
+    if !reached_max_fail {
+        // If the sweep was cut short, also keep the results behind a gap. Resuming fills the gap.
         for line in order.into_rest() {
-            ledger.add(&line);
+            recorder.add(&line);
         }
     }
-    if ledger.folder.is_some() {
+    if recorder.folder.is_some() {
         let halt = AtomicBool::new(false);
         let again = Pool {
             until: None,
             halt: &halt,
             ..pool
         };
-        // Those for which there was no turn.
-        while repeats.ask_again(&ledger.tally) {
+        // Finish the recording re-runs that were still outstanding.
+        while repeats.ask_again(&recorder.tally) {
             let mut next = || repeats::next(&waiting);
             let worked = again.work(place_of_work, &mut next, &mut |report| {
-                ledger.keep(&mut repeats, &report);
+                recorder.keep(&mut repeats, &report);
                 ControlFlow::Continue(())
             });
             if let Err(Broken(reason)) = worked {
@@ -175,24 +172,24 @@ pub fn sweep(
                 break;
             }
         }
-        ledger.came_otherwise(&repeats.otherwise);
+        recorder.came_otherwise(&repeats.otherwise);
     }
-    let Ledger {
+    let ResultRecorder {
         tally,
         folder,
         error,
         ..
-    } = ledger;
+    } = recorder;
     // Unlike the sum over runs, this includes the coordinator and the start of each worker.
     if let (Some(start), Some(end)) = (cpu_before, cpu_of_all()) {
         spent.cost.cpu_seconds = before.cpu_seconds + end.saturating_sub(start).as_secs_f64();
     }
     spent.cost.wall_seconds = before.wall_seconds + began.elapsed().as_secs_f64();
     let cost = spent.extended_to(seen.0);
-    let unread = unread.take();
-    let is_whole = unread.is_none();
-    broken.extend(unread);
-    // Whoever reads the folder later must not take these results for all.
+    let read_error = read_error.take();
+    let read_all = read_error.is_none();
+    broken.extend(read_error);
+    // Mark incomplete results, so that later readers do not treat them as complete.
     let interrupted = interrupted || !broken.is_empty() || error.is_some();
     let mut summary = info.summary(&tally, cost, interrupted);
     for failure in &mut summary.failures {
@@ -201,14 +198,14 @@ pub fn sweep(
     if summary
         .failures
         .iter()
-        .any(|failure| failure.check == HARNESS)
+        .any(|failure| Cause::from_check_name(&failure.check) == Some(Cause::HarnessPanic))
     {
-        broken.push("the simulator panicked; its message is among the failures".to_owned());
+        broken.push("the simulator panicked; see the `harness` failure for the message".to_owned());
     }
-    // What cannot be written is told once: the first thing that could not.
+    // Only the first write error is reported.
     let mut unwritten = error;
-    // Results that cannot be read to their end, or copied whole, stay as they are: there may be more of them.
-    if is_whole
+    // Do not replace earlier results that could not be fully read or copied: some would be lost.
+    if read_all
         && unwritten.is_none()
         && let Some(folder) = folder
         && let Err(error) = folder.finish(&summary, &info.title())
@@ -223,8 +220,8 @@ pub fn sweep(
     }
 }
 
-/// Takes lines in order, and spreads them.
-struct Ledger<'a> {
+/// Passes results, in order, to the tally, the result folder and the progress listener.
+struct ResultRecorder<'a> {
     tally: Tally,
     folder: Option<&'a mut Folder>,
     audience: &'a mut dyn Audience,
@@ -232,9 +229,9 @@ struct Ledger<'a> {
     max_fail: Option<u64>,
 }
 
-impl Ledger<'_> {
-    /// Takes the lines whose turn it is, and asks for repeats of what fails. Breaks at the failing
-    /// run that is one too many; what comes after it does not count.
+impl ResultRecorder<'_> {
+    /// Records the results that are next in order, and requests re-runs of new failures. Breaks
+    /// once `max_fail` runs have failed; later results are discarded.
     fn drain(
         &mut self,
         order: &mut Reorder<'_, ResultLine>,
@@ -259,7 +256,7 @@ impl Ledger<'_> {
         flow
     }
 
-    /// Keeps a repeat.
+    /// Saves the artifacts of a re-run.
     fn keep(&mut self, repeats: &mut Repeats<'_>, report: &Report) {
         if let Some(folder) = self.folder.as_deref_mut()
             && let Err(error) = repeats.take(&self.tally, folder, report)
@@ -269,7 +266,7 @@ impl Ledger<'_> {
         }
     }
 
-    /// What repeats showed stands in the lines of the runs as well, of which totals are made.
+    /// Marks the results whose re-run differed, in the tally and in `results.jsonl`.
     fn came_otherwise(&mut self, failures: &[Failure]) {
         let of = |failure: &Failure| self.tally.came_otherwise(&failure.fingerprint);
         let lines: Vec<ResultLine> = failures.iter().filter_map(of).collect();
@@ -309,23 +306,23 @@ mod tests {
         behaviour: Behaviour,
         known: Vec<ResultLine>,
     ) -> (Outcome, tempfile::TempDir) {
-        let path = tempfile::tempdir().expect("a folder");
+        let path = tempfile::tempdir().expect("a temporary folder is available");
         (sweep_into(path.path(), info, behaviour, known), path)
     }
 
     fn results(folder: &tempfile::TempDir) -> String {
-        std::fs::read_to_string(folder.path().join("results.jsonl")).expect("reads")
+        std::fs::read_to_string(folder.path().join("results.jsonl")).expect("the read succeeds")
     }
 
     #[test]
-    fn a_resumed_sweep_writes_the_same_bytes() {
+    fn resumed_sweep_writes_the_same_bytes() {
         let info = info(&["a", "b"], Seeds { start: 0, end: 20 }, None, None);
         let (whole, whole_folder) = run(&info, Behaviour::FailEvery(7), Vec::new());
         let known: Vec<ResultLine> = results(&whole_folder)
             .lines()
             .enumerate()
             .filter(|(number, _)| number % 3 != 1)
-            .map(|(_, line)| ResultLine::from_json(line).expect("reads"))
+            .map(|(_, line)| ResultLine::from_json(line).expect("the read succeeds"))
             .collect();
         let (resumed, resumed_folder) = run(&info, Behaviour::FailEvery(7), known);
         assert_eq!(results(&whole_folder), results(&resumed_folder));
@@ -336,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn it_ends_at_the_failing_run_that_is_one_too_many() {
+    fn sweep_stops_at_max_fail() {
         let (outcome, folder) = run(
             &info(
                 &[],
@@ -358,7 +355,7 @@ mod tests {
     }
 
     #[test]
-    fn each_failure_is_kept_once() {
+    fn artifacts_are_saved_once_per_distinct_failure() {
         let (outcome, folder) = run(
             &info(&[], Seeds { start: 0, end: 30 }, None, None),
             Behaviour::FailEvery(10),
@@ -370,85 +367,89 @@ mod tests {
         assert_eq!((failure.count, failure.seed), (3, 0));
         let repro = folder
             .path()
-            .join(failure.repro.as_deref().expect("was written"));
+            .join(failure.repro.as_deref().expect("the reproducer was saved"));
         assert!(
             std::fs::read_to_string(&repro)
-                .expect("reads")
+                .expect("the read succeeds")
                 .starts_with("# smoke/mix-0 0 ")
         );
         assert_eq!(
-            std::fs::read_to_string(repro.with_file_name("tale.txt")).expect("reads"),
-            "0.000000 #0 it began\n"
+            std::fs::read_to_string(repro.with_file_name("tale.txt")).expect("the read succeeds"),
+            "0.000000 #0 start\n"
         );
         assert!(repro.with_file_name("history.jsonl").exists());
         assert!(outcome.repeated_otherwise.is_empty() && outcome.broken.is_empty());
     }
 
     #[test]
-    fn a_failing_run_that_comes_out_otherwise_is_told_of_though_its_digest_is_the_same() {
+    fn rerun_with_equal_digest_but_different_record_is_reported() {
         let info = info(&[], Seeds { start: 0, end: 5 }, None, None);
-        let (honest, folder) = run(&info, Behaviour::FailEvery(10), Vec::new());
-        assert!(honest.repeated_otherwise.is_empty());
+        let (original, folder) = run(&info, Behaviour::FailEvery(10), Vec::new());
+        assert!(original.repeated_otherwise.is_empty());
         let text = results(&folder);
-        let mut first =
-            ResultLine::from_json(text.lines().next().expect("has one")).expect("reads");
+        let mut first = ResultLine::from_json(text.lines().next().expect("the file has a line"))
+            .expect("the read succeeds");
         first.record.audits += 1;
         let (outcome, folder) = run(&info, Behaviour::FailEvery(10), vec![first]);
         assert_eq!(outcome.repeated_otherwise.len(), 1);
-        assert_eq!(outcome.summary.digest, honest.summary.digest);
-        // Whoever reads the folder later knows it as well.
+        assert_eq!(outcome.summary.digest, original.summary.digest);
+        // The mismatch is stored in the folder, so a merge reports it too.
         assert_eq!(outcome.summary.determinism.mismatched, 1);
-        let (_, merged) =
-            merge(&[folder.path().to_owned()], &folder.path().join("merged")).expect("it is one");
+        let (_, merged) = merge(&[folder.path().to_owned()], &folder.path().join("merged"))
+            .expect("the folder merges");
         assert_eq!(merged.determinism, outcome.summary.determinism);
         assert_eq!(merged.ending(), Ending::Nondeterministic);
     }
 
-    /// Sweeps in a place where no worker can be started, with some results from before.
+    /// Resumes a sweep with three finished runs, using a worker program that does not exist.
     fn broken(path: &std::path::Path) -> Outcome {
         let info = info(&[], Seeds { start: 0, end: 9 }, None, None);
         let (_, before) = run(&info, Behaviour::Pass, Vec::new());
-        let mut known = read_results(before.path()).expect("reads");
+        let mut known = read_results(before.path()).expect("the read succeeds");
         known.truncate(3);
         sweep(
             &info,
             conduct(&info, &AtomicBool::new(false), known),
             &mut Place::Children("/nowhere/synod".into(), Vec::new()),
-            Some(&mut Folder::create(path, &info).expect("writes")),
+            Some(&mut Folder::create(path, &info).expect("the write succeeds")),
             &mut Silence,
         )
     }
 
     #[test]
-    fn results_of_a_broken_sweep_are_not_taken_for_all() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn sweep_without_workers_is_marked_interrupted() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let shard = place.path().join("shard");
         let outcome = broken(&shard);
         assert_eq!((outcome.broken.len(), outcome.summary.runs), (1, 3));
-        let (_, merged) = merge(&[shard], &place.path().join("merged")).expect("it is one");
+        let (_, merged) = merge(&[shard], &place.path().join("merged")).expect("the folder merges");
         assert_eq!((merged.runs, merged.ending()), (3, Ending::Interrupted));
     }
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn nor_are_those_that_found_no_space() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn sweep_on_a_full_disk_is_marked_interrupted() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let results = place.path().join("results.jsonl");
-        std::os::unix::fs::symlink("/dev/full", results).expect("a link");
+        std::os::unix::fs::symlink("/dev/full", results).expect("the link is created");
         let info = info(&[], Seeds { start: 0, end: 9 }, None, None);
         let outcome = sweep_into(place.path(), &info, Behaviour::Pass, Vec::new());
         assert!(outcome.unwritten.is_some() && outcome.summary.interrupted);
     }
 
     #[test]
-    fn a_failure_is_written_down_while_the_sweep_goes_on() {
-        /// Looks into the folder at each line.
-        struct Looks<'a>(&'a std::path::Path, Vec<(u64, usize)>);
-        impl Audience for Looks<'_> {
+    fn reproducer_is_written_while_the_sweep_is_running() {
+        /// Counts the reproducers in the folder at each result.
+        struct ReproducerCounter<'a>(&'a std::path::Path, Vec<(u64, usize)>);
+        impl Audience for ReproducerCounter<'_> {
             fn line(&mut self, line: &ResultLine) {
                 let kept = std::fs::read_dir(self.0.join("failures")).map_or(0, |folders| {
                     let repro = |folder: std::io::Result<std::fs::DirEntry>| {
-                        folder.expect("reads").path().join("repro.toml").exists()
+                        folder
+                            .expect("the read succeeds")
+                            .path()
+                            .join("repro.toml")
+                            .exists()
                     };
                     folders.map(repro).filter(|there| *there).count()
                 });
@@ -456,21 +457,21 @@ mod tests {
             }
             fn progress(&mut self, _: u64, _: u64) {}
         }
-        let path = tempfile::tempdir().expect("a folder");
+        let path = tempfile::tempdir().expect("a temporary folder is available");
         let info = info(&[], Seeds { start: 1, end: 6 }, None, None);
-        let mut looks = Looks(path.path(), Vec::new());
+        let mut counter = ReproducerCounter(path.path(), Vec::new());
         sweep(
             &info,
             conduct(&info, &AtomicBool::new(false), Vec::new()),
             &mut Place::Here(&mut Fake::new(Behaviour::FailEvery(3))),
-            Some(&mut Folder::create(path.path(), &info).expect("writes")),
-            &mut looks,
+            Some(&mut Folder::create(path.path(), &info).expect("the write succeeds")),
+            &mut counter,
         );
-        assert_eq!(looks.1, [(1, 0), (2, 0), (3, 0), (4, 1), (5, 1)]);
+        assert_eq!(counter.1, [(1, 0), (2, 0), (3, 0), (4, 1), (5, 1)]);
     }
 
     #[test]
-    fn an_interrupted_sweep_keeps_what_it_has() {
+    fn interrupted_sweep_keeps_finished_results() {
         let info = info(&[], Seeds { start: 0, end: 30 }, None, None);
         let interrupted = AtomicBool::new(true);
         let known = vec![lost::line(

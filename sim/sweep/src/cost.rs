@@ -1,10 +1,9 @@
-//! What processes cost: CPU time and the largest resident set. Where the system does not tell,
-//! nothing is claimed.
+//! Measures the CPU time and peak memory of processes. Each function returns `None` on a system
+//! that does not provide the value.
 
 use std::time::Duration;
 
-/// User and system time of this process and of all its children that have ended and were waited
-/// for.
+/// Returns the user and system time of this process and of all children that it has waited for.
 #[must_use]
 pub fn cpu_of_all() -> Option<Duration> {
     #[cfg(unix)]
@@ -26,7 +25,7 @@ pub fn cpu_of_all() -> Option<Duration> {
     None
 }
 
-/// CPU time of this process, finer than [`cpu_of_all`].
+/// Returns the CPU time of this process, at a finer resolution than [`cpu_of_all`].
 #[must_use]
 pub fn cpu_of_this() -> Option<Duration> {
     #[cfg(unix)]
@@ -40,7 +39,7 @@ pub fn cpu_of_this() -> Option<Duration> {
     None
 }
 
-/// CPU time of another process so far. Linux only.
+/// Returns the CPU time so far of the process with this id. Linux only.
 #[must_use]
 pub fn cpu_of(process: u32) -> Option<Duration> {
     #[cfg(target_os = "linux")]
@@ -56,7 +55,7 @@ pub fn cpu_of(process: u32) -> Option<Duration> {
     }
 }
 
-/// The largest resident set that this process ever had, in bytes. Linux only.
+/// Returns the peak resident set size of this process in bytes. Linux only.
 #[must_use]
 pub fn peak_rss_of_this() -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
@@ -72,13 +71,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn linux_tells_what_work_costs() {
+    fn cpu_time_and_memory_are_measured_on_linux() {
         let before = cpu_of_this().expect("Linux has the clock");
         let mut word = 1_u64;
         for step in 0..20_000_000_u64 {
             word = std::hint::black_box(word.wrapping_mul(3) ^ step);
         }
-        assert!(cpu_of_this().expect("as before") > before);
+        assert!(cpu_of_this().expect("Linux has the clock") > before);
         assert!(cpu_of_all().expect("Linux has getrusage") > Duration::ZERO);
         assert!(peak_rss_of_this().expect("Linux has /proc") > 100_000);
     }

@@ -1,5 +1,6 @@
-//! A source for tests: plans that hold nothing and runs that do as they are told; and sweeps of
-//! them.
+//! Test support: a [`Source`] whose runs return scripted results, and helpers that sweep over it.
+//!
+//! The module is public only because the tests of `synod-cli` use it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -34,47 +35,47 @@ use crate::seeds::{Seeds, Shard};
 use crate::settings::{Settings, Target};
 use crate::source::{Origin, Planned, Selection, Source};
 
-/// What the runs do.
+/// The scripted behaviour of every run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Behaviour {
-    /// Pass.
+    /// Passes.
     Pass,
-    /// Fail in every seed that this divides.
+    /// Fails if the seed is a multiple of this number.
     FailEvery(u64),
-    /// Fail in every seed that this divides, if a bug is planted, replicas pause and `agreement`
-    /// judges. The bug does nothing in seed 0.
+    /// Fails if the seed is a multiple of this number, a bug is injected, the plan has its pause
+    /// fault, and `agreement` is enabled. In seed 0 the bug does not trigger.
     BugFailsEvery(u64),
-    /// The same, if `ghost` judges as well.
+    /// As `BugFailsEvery`, but `ghost` must be enabled too.
     BugFailsTogether(u64),
-    /// Panic.
+    /// Panics.
     Panic,
-    /// Give a digest that depends on recording.
+    /// Returns a digest that depends on recording.
     DigestFollowsRecording,
-    /// Be another each time.
+    /// Returns a different digest and event log on every execution.
     FollowsChance,
-    /// Give a digest that depends on the probe.
+    /// Returns a digest that depends on the instrumentation level.
     DigestFollowsProbe,
-    /// Fail when recorded, under the same digest.
+    /// Fails only when recorded, with an unchanged digest.
     VerdictFollowsRecording,
-    /// Count a fault more when recorded.
+    /// Counts an extra fault when recorded.
     FaultsFollowRecording,
-    /// Make an audit more when recorded.
+    /// Counts an extra audit when recorded.
     AuditsFollowRecording,
-    /// Show more to whoever hears of facts.
+    /// Reports more coverage when instrumentation events are enabled.
     FactsFollowProbe,
 }
 
-/// The source, and how many runs it has made.
+/// A source with a scripted behaviour and a count of its executions.
 pub struct Fake(Behaviour, u64);
 
 impl Fake {
-    /// Runs behave like this.
+    /// Creates a source whose runs follow `behaviour`.
     pub const fn new(behaviour: Behaviour) -> Self {
         Self(behaviour, 0)
     }
 }
 
-/// Hears a sweep and says nothing.
+/// A progress listener that ignores everything.
 pub struct Silence;
 
 impl Audience for Silence {
@@ -82,7 +83,7 @@ impl Audience for Silence {
     fn progress(&mut self, _: u64, _: u64) {}
 }
 
-/// All runs of these scenarios, or of the mix when there are none.
+/// Describes a sweep of `scenarios`, or of the default suite if that is empty.
 pub fn info(
     scenarios: &[&str],
     seeds: Seeds,
@@ -106,13 +107,17 @@ pub fn info(
     )
 }
 
-/// A sweep by one worker in this process, of which these runs are known.
+/// Returns the options for a sweep with one worker that resumes after the results in `known`.
 pub fn conduct<'a>(
     info: &RunInfo,
     interrupted: &'a AtomicBool,
     known: Vec<ResultLine>,
 ) -> Conduct<'a> {
-    let place = |line: &ResultLine| Roster::of(info).place(line).expect("one of its runs");
+    let place = |line: &ResultLine| {
+        Roster::of(info)
+            .place(line)
+            .expect("the run belongs to the sweep")
+    };
     let known: BTreeMap<u64, ResultLine> =
         known.into_iter().map(|line| (place(&line), line)).collect();
     let known_cost = Cost {
@@ -132,14 +137,14 @@ pub fn conduct<'a>(
     }
 }
 
-/// Makes the sweep into this folder.
+/// Runs a sweep in this process and writes its results to `path`.
 pub fn sweep_into(
     path: &Path,
     info: &RunInfo,
     behaviour: Behaviour,
     known: Vec<ResultLine>,
 ) -> Outcome {
-    let mut folder = Folder::create(path, info).expect("writes");
+    let mut folder = Folder::create(path, info).expect("the write succeeds");
     let interrupted = AtomicBool::new(false);
     sweep(
         info,
@@ -150,14 +155,14 @@ pub fn sweep_into(
     )
 }
 
-/// The results in a sweep's folder.
+/// Reads all results of the folder at `path`.
 pub fn read_results(path: &Path) -> Result<Vec<ResultLine>, String> {
     let info = read_info(path)?;
     let lines = results(path, &info)?;
     lines.map(|line| line.map(|(_, line)| line)).collect()
 }
 
-/// A plan that holds nothing.
+/// Returns a plan without clients or faults.
 pub fn plan(scenario: &str, seed: u64) -> Plan {
     let still = Distribution::Constant(Span(0));
     Plan {
@@ -326,7 +331,10 @@ impl Source for Fake {
                     ["", "l"][usize::from(seed > 5)].to_owned(),
                 )]),
             )]),
-            states: vec![7, u32::try_from(seed % 5 + 9 * facts).expect("a small one")],
+            states: vec![
+                7,
+                u32::try_from(seed % 5 + 9 * facts).expect("the number is small"),
+            ],
             first_answers: Vec::new(),
             unmatched: Vec::new(),
             later_answers: Vec::new(),
@@ -349,7 +357,7 @@ impl Source for Fake {
                     state: None,
                     text: match self.0 {
                         Behaviour::FollowsChance => format!("run {} begins", self.1),
-                        _ => "it began".to_owned(),
+                        _ => "start".to_owned(),
                     },
                 }]
             } else {

@@ -1,15 +1,17 @@
-//! Files that are there in whole or not at all.
+//! Atomic file replacement.
 
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Writes a file beside its place and puts it there when all of it is written, so that a full disk or
-/// a sudden end leaves what was there before, or nothing. What is no plain file, such as a device, is
-/// written to as it is, and so is a file that cannot be replaced by a rename.
+/// Writes a file through a temporary file and a rename, so that a full disk or a killed process
+/// leaves the previous state intact.
+///
+/// Anything but a regular file, such as a device, is written in place. So is a file that cannot be
+/// replaced by a rename.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the file cannot be written.
 pub fn put(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
     if fs::symlink_metadata(path).is_ok_and(|there| !there.is_file()) {
         return fs::write(path, content);
@@ -41,26 +43,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_disk_leaves_what_was_there() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn full_disk_preserves_the_old_content() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let (path, part) = (place.path().join("x"), place.path().join("x.part"));
-        let full = || std::os::unix::fs::symlink("/dev/full", &part).expect("a link");
+        let full = || std::os::unix::fs::symlink("/dev/full", &part).expect("the link is created");
         full();
         assert!(put(&path, "new").is_err());
         assert!(!path.exists() && fs::symlink_metadata(&part).is_err());
-        put(&path, "old").expect("there is space");
+        put(&path, "old").expect("the disk has space");
         full();
         assert!(put(&path, "new").is_err());
-        assert_eq!(fs::read_to_string(&path).expect("it is there"), "old");
+        assert_eq!(fs::read_to_string(&path).expect("the file exists"), "old");
         assert!(fs::symlink_metadata(&part).is_err());
     }
 
     #[test]
-    fn a_device_stays_one() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn device_is_not_replaced() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let path = place.path().join("x");
-        std::os::unix::fs::symlink("/dev/null", &path).expect("a link");
-        put(&path, "gone").expect("it takes all");
+        std::os::unix::fs::symlink("/dev/null", &path).expect("the link is created");
+        put(&path, "gone").expect("write to the device");
         assert!(fs::symlink_metadata(&path).is_ok_and(|it| it.is_symlink()));
     }
 }

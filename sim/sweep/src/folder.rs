@@ -1,4 +1,6 @@
-//! A sweep's folder: `run.json`, `results.jsonl` (a line a run, flushed as it goes),
+//! Reads and writes a sweep's result folder.
+//!
+//! The folder holds `run.json`, `results.jsonl` (one line per run, flushed continuously),
 //! `summary.json`, `summary.md`, `junit.xml` and `failures/`.
 
 use std::collections::BTreeMap;
@@ -29,46 +31,46 @@ use crate::settings::{Judges, Settings};
 use crate::source::Selection;
 use crate::spent::{self, Spent};
 
-/// `run.json`: everything that the results are a function of, and nothing else.
+/// The content of `run.json`: exactly the inputs that determine a sweep's results.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RunInfo {
-    /// The version of the folder's formats.
+    /// The format version of the folder.
     pub format: u32,
-    /// The version of synod.
+    /// The version of Synod.
     pub version: String,
-    /// The commit it was built from.
+    /// The commit that Synod was built from.
     pub commit: String,
-    /// The hash of its sources.
+    /// The [build identity](build::identity).
     pub build: String,
-    /// The seeds of the whole sweep.
+    /// The seeds of the whole sweep, across all shards.
     pub seeds: Seeds,
-    /// This part of it; null: all.
+    /// The shard that this folder holds, or `None` for the whole sweep.
     pub shard: Option<Shard>,
-    /// It ends after so many failing runs.
+    /// The number of failing runs after which the sweep stops.
     pub max_fail: Option<u64>,
-    /// It hands out no new runs after this.
+    /// The wall time after which no new run starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<Duration>,
-    /// What the runs share.
+    /// The settings that all runs share.
     pub settings: Settings,
-    /// The scenarios, in the order in which each seed runs them (with the mix: those that it draws
-    /// from).
+    /// The scenarios, in the order in which each seed runs them. For the default suite, the
+    /// scenarios that a seed can select.
     pub scenarios: Vec<String>,
-    /// Reproducers, which run once each before all seeds, with their own seeds.
+    /// The name and seed of each reproducer. Reproducers run once, before all other runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub once: Vec<(String, u64)>,
-    /// What each scenario asks of all its runs together.
+    /// Each scenario's requirements on the aggregate of its runs.
     pub demands: BTreeMap<String, Demand>,
-    /// Events for making each of the first failures smaller.
+    /// The budget in simulator events for shrinking each of the first failures.
     #[serde(default)]
     pub shrink: u64,
-    /// Failures that were known when the sweep began.
+    /// The known failures (`--known`) at the start of the sweep.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<Known>,
 }
 
 impl RunInfo {
-    /// The run of this build.
+    /// Describes a sweep by this build.
     #[must_use]
     pub fn new(
         settings: Settings,
@@ -99,39 +101,39 @@ impl RunInfo {
         }
     }
 
-    /// What was given to be swept and is in this folder, or holds it.
+    /// Returns the first scenario argument whose path is inside `folder` or contains it.
     #[must_use]
     pub fn given_in(&self, folder: &Path) -> Option<&str> {
         let folder = folder.canonicalize().ok()?;
-        let is_there = |given: &&String| {
+        let overlaps = |given: &&String| {
             let given = Path::new(cell_of(given).0).canonicalize();
             given.is_ok_and(|given| given.starts_with(&folder) || folder.starts_with(given))
         };
         let mut given = self.settings.scenarios.iter();
-        given.find(is_there).map(String::as_str)
+        given.find(overlaps).map(String::as_str)
     }
 
-    /// Whether this failure was known when the sweep began.
+    /// Whether `failure` matches one of the known failures.
     #[must_use]
     pub fn is_known(&self, failure: &Failure) -> bool {
         failure.is_among(&self.known, &failure.scenario)
     }
 
-    /// What these runs of it come to.
+    /// Returns the summary of the runs in `tally`.
     #[must_use]
     pub fn summary(&self, tally: &Tally, cost: Cost, interrupted: bool) -> Summary {
         let mut summary = tally.finish(&self.demands, cost, interrupted);
         summary.unjudged = self.unjudged();
-        // Floors are for whole sweeps.
+        // A shard has too few runs to be checked for vacuity.
         let is_green = [Ending::Passed, Ending::Inconclusive].contains(&summary.ending());
         if is_green && self.shard.is_none() {
-            summary.vacuous = self.judged_in_vain(&summary);
+            summary.vacuous = self.vacuous_checks(&summary);
         }
         summary
     }
 
-    /// The checks that were named, if none of them has compared anything.
-    fn judged_in_vain(&self, summary: &Summary) -> Vec<Vacuity> {
+    /// Returns the checks that `--only` names, if none of them made any comparison.
+    fn vacuous_checks(&self, summary: &Summary) -> Vec<Vacuity> {
         let has_compared = |name: &str| summary.checks.get(name).is_some_and(|it| it.times > 0);
         let named = self.settings.only.vacuous(has_compared);
         let vacuity = |name: &String| Vacuity {
@@ -143,8 +145,8 @@ impl RunInfo {
         named.iter().map(vacuity).collect()
     }
 
-    /// The checks that were to judge and find nothing for that in the engine that is swept, each with what
-    /// it does not show.
+    /// Returns the enabled checks that cannot run on the system under test, each with the
+    /// instrumentation that it lacks.
     fn unjudged(&self) -> BTreeMap<String, String> {
         let settings = &self.settings;
         let name = settings.subject.as_deref().unwrap_or(default_subject());
@@ -158,90 +160,117 @@ impl RunInfo {
             .collect()
     }
 
-    /// What was swept, for people: `the mix, seeds 0..2000`.
+    /// Returns a description of the sweep for the user, such as `the default suite, seeds 0..2000`.
     #[must_use]
     pub fn title(&self) -> String {
+        self.describe(&Wording {
+            default_suite: "the default suite",
+            bug: |bug| format!(" with the injected bug {bug}"),
+            only: |checks| format!(", checking only {checks}"),
+            black_box: ", black-box checks only",
+        })
+    }
+
+    /// Returns the text that identifies this sweep in a `--track` file.
+    ///
+    /// Existing files are matched by this text, so its wording must never change.
+    #[must_use]
+    pub fn tracking_key(&self) -> String {
+        self.describe(&Wording {
+            default_suite: "the mix",
+            bug: |bug| format!(" with {bug} planted"),
+            only: |checks| format!(", judged by {checks} alone"),
+            black_box: ", judged by what clients see",
+        })
+    }
+
+    fn describe(&self, wording: &Wording) -> String {
         let scenarios = match self.settings.scenarios.as_slice() {
-            [] => "the mix".to_owned(),
+            [] => wording.default_suite.to_owned(),
             [one] => one.clone(),
             _ => count((self.scenarios.len() + self.once.len()) as u64, "scenario"),
         };
-        let bug = self
-            .settings
-            .bug
-            .as_deref()
-            .map(|bug| format!(" with {bug} planted"))
-            .unwrap_or_default();
+        let bug = self.settings.bug.as_deref();
+        let bug = bug.map(wording.bug).unwrap_or_default();
         let only = &self.settings.only;
-        let jury = if only.is_everybody() {
+        let filter = if only.is_everybody() {
             String::new()
         } else {
-            format!(", judged by {} alone", only.named().join(", "))
+            (wording.only)(&only.named().join(", "))
         };
-        let clients = match self.settings.judges {
-            Some(Judges::Client) => ", judged by what clients see",
+        let scope = match self.settings.judges {
+            Some(Judges::Client) => wording.black_box,
             _ => "",
         };
         let shard = self
             .shard
             .map(|shard| format!(", shard {shard}"))
             .unwrap_or_default();
-        // Reproducers have seeds of their own.
+        // Reproducers ignore the seed range.
         let seeds = if self.scenarios.is_empty() && !self.once.is_empty() {
             String::new()
         } else {
             format!(", seeds {}", self.seeds)
         };
-        format!("{scenarios}{bug}{jury}{clients}{seeds}{shard}")
+        format!("{scenarios}{bug}{filter}{scope}{seeds}{shard}")
     }
 }
 
-/// What tells that a folder is a sweep's, and which.
+/// The phrases from which a sweep's description is built.
+struct Wording {
+    default_suite: &'static str,
+    bug: fn(&str) -> String,
+    only: fn(&str) -> String,
+    black_box: &'static str,
+}
+
+/// The file that holds the [`RunInfo`]. Its presence marks a result folder.
 pub const RUN: &str = "run.json";
 
-/// The results of all runs.
+/// The file that holds one result line per run.
 pub const RESULTS: &str = "results.jsonl";
 
-/// A failure's reproducer.
+/// The file name of a failure's reproducer.
 pub const REPRO: &str = "repro.toml";
 
-/// A failure's smaller reproducer, beside the one that was found.
+/// The file name of a failure's shrunk reproducer.
 pub const SHRUNK: &str = "shrunk.toml";
 
-/// A failure's page.
+/// The file name of a failure's HTML report.
 pub const PAGE: &str = "report.html";
 
-/// The summary for a CI's test view.
+/// The file that holds the summary in JUnit format.
 pub const JUNIT: &str = "junit.xml";
 
-/// The results of a sweep that is resumed, until they hold all that the old ones do.
+/// The file that a resumed sweep writes its results to. It replaces [`RESULTS`] at the end.
 pub const BESIDE: &str = "results.jsonl.new";
 
-/// Writes a folder. Once something cannot be written, nothing more is, and the first error is kept.
+/// A result folder that is open for writing.
 pub struct Folder {
     path: PathBuf,
     results: BufWriter<File>,
-    /// The old results of a sweep that is resumed are still in their place.
+    /// Whether results go to [`BESIDE`], because the sweep was resumed and has not finished.
     beside: bool,
-    /// Held for as long as this lives, against another process that would write here or remove it.
-    /// None where the system has no such locks.
-    _held: Option<File>,
+    /// The lock that keeps other processes from writing or pruning the folder. `None` if the system
+    /// cannot lock folders.
+    _lock: Option<File>,
 }
 
 impl Folder {
-    /// Makes the folder and begins its results anew; what an earlier sweep left in it goes.
+    /// Creates the folder, or clears the results of an earlier sweep from it.
     ///
     /// # Errors
-    /// When the folder or its files cannot be written, another process writes in it, or what is to be
-    /// swept would go.
+    /// Fails if the folder cannot be written or is locked, or if an input scenario or an unrelated
+    /// file would be deleted.
     pub fn create(path: &Path, info: &RunInfo) -> io::Result<Self> {
         fs::create_dir_all(path)?;
-        let held = hold(path)?;
+        let lock = hold(path)?;
         if path.join(RUN).exists() {
             let failures = path.join("failures");
             if let Some(given) = info.given_in(&failures) {
                 let message = format!(
-                    "{given} is of the sweep there, which would go; name another folder with --out"
+                    "{given} belongs to the sweep in this folder and would be deleted; choose \
+                     another folder with --out"
                 );
                 return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
             }
@@ -249,39 +278,41 @@ impl Folder {
             remove(fs::remove_file(path.join(BESIDE)))?;
             remove(fs::remove_file(path.join(spent::FILE)))?;
             remove(fs::remove_dir_all(failures))?;
-        } else if let Some(file) = ours().find(|name| is_something(&path.join(name))) {
+        } else if let Some(file) = overwritten_files().find(|name| is_nonempty(&path.join(name))) {
             let message = format!(
-                "the {file} there is of no sweep, and would go; name another folder with --out"
+                "{file} was not written by a sweep and would be overwritten; choose another folder \
+                 with --out"
             );
             return Err(io::Error::new(io::ErrorKind::InvalidInput, message));
         }
-        // Empty before `run.json` is another: after a sudden end, no line counts for a sweep that did
-        // not write it.
+        // Truncate the results before replacing `run.json`, so that a crash in between cannot
+        // attribute the old results to the new sweep.
         let results = File::create(path.join(RESULTS))?;
-        let mut text = serde_json::to_string_pretty(info).expect("plain data");
+        let mut text = serde_json::to_string_pretty(info).expect("the value serializes to JSON");
         text.push('\n');
         put(&path.join(RUN), text)?;
         Ok(Self {
             path: path.to_owned(),
-            _held: held,
+            _lock: lock,
             results: BufWriter::new(results),
             beside: false,
         })
     }
 
-    /// Goes on with a folder, of which these are all results in their order. They stay where they are
-    /// until new ones hold all of them, so that a sudden end at any moment loses none, and whoever has
-    /// begun to read them can go on.
+    /// Reopens a folder to resume its sweep. `known` yields all of its results, in order.
+    ///
+    /// The old results stay in place until the new file contains them all. A crash at any point
+    /// therefore loses no result, and an open reader stays valid.
     ///
     /// # Errors
-    /// When the folder's files cannot be read or written, or another process writes in it.
+    /// Fails if the folder cannot be read or written, or is locked.
     pub fn resume(
         path: &Path,
         known: impl Iterator<Item = Result<(u64, ResultLine), String>>,
     ) -> io::Result<Self> {
-        let held = hold(path)?;
+        let lock = hold(path)?;
         let spent = read_spent(path).map_err(io::Error::other)?;
-        // The summary is about to be removed, and this part may be killed too.
+        // Save the cost before the summary is removed, because this process may be killed too.
         spent.save(path)?;
         let spent = Duration::try_from_secs_f64(spent.cost.wall_seconds).unwrap_or_default();
         let beside = path.join(BESIDE);
@@ -305,45 +336,45 @@ impl Folder {
             path: path.to_owned(),
             results: BufWriter::new(File::create(beside)?),
             beside: true,
-            _held: held,
+            _lock: lock,
         })
     }
 
-    /// Where it is.
+    /// Returns the folder's path.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Where what is kept of this failure goes.
+    /// Returns the folder for the artifacts of a failure.
     #[must_use]
     pub fn of_failure(&self, fingerprint: &str) -> PathBuf {
         of_failure(&self.path, fingerprint)
     }
 
-    /// Adds a line to `results.jsonl`.
+    /// Appends a line to the results.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the file cannot be written.
     pub fn add(&mut self, line: &ResultLine) -> io::Result<()> {
         writeln!(self.results, "{}", line.to_json())
     }
 
-    /// Hands the lines so far to the system.
+    /// Flushes buffered results to the operating system.
     ///
     /// # Errors
-    /// When they cannot be written.
+    /// Fails if the file cannot be written.
     pub fn flush(&mut self) -> io::Result<()> {
         self.results.flush()
     }
 
-    /// Says of these lines, once all are there, that their runs came out otherwise when they were made
-    /// again.
+    /// Marks `lines` as runs whose re-run gave a different result. Call this only after all results
+    /// have been added.
     ///
     /// # Errors
-    /// When the results cannot be written anew.
+    /// Fails if the results cannot be rewritten.
     pub fn came_otherwise(&mut self, lines: &[ResultLine]) -> io::Result<()> {
-        self.settle()?;
+        self.commit_results()?;
         let file = self.path.join(RESULTS);
         let mut text = fs::read_to_string(&file)?;
         for line in lines {
@@ -356,9 +387,9 @@ impl Folder {
         put(&file, text)
     }
 
-    /// Takes the results for whole, and puts them in the place of old ones. What was not taken over of
-    /// those does not count.
-    fn settle(&mut self) -> io::Result<()> {
+    /// Flushes the results and, in a resumed sweep, replaces the old file with them. Old results
+    /// that were not copied are dropped.
+    fn commit_results(&mut self) -> io::Result<()> {
         self.flush()?;
         if self.beside {
             fs::rename(self.path.join(BESIDE), self.path.join(RESULTS))?;
@@ -367,10 +398,10 @@ impl Folder {
         Ok(())
     }
 
-    /// Writes what is kept of a failing run.
+    /// Writes the artifacts of a failing run.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if a file cannot be written.
     pub fn keep_failure(&self, fingerprint: &str, report: &Report) -> io::Result<()> {
         let place = self.of_failure(fingerprint);
         fs::create_dir_all(&place)?;
@@ -380,8 +411,8 @@ impl Folder {
         if let Some(history) = &report.history {
             put(&place.join("history.jsonl"), history)?;
         }
-        // The folder may be elsewhere by the time at which somebody reads this.
-        let again = format!("synod replay {REPRO}  # in the folder of this page");
+        // Use a relative path, because the folder may be moved before the report is read.
+        let again = format!("synod replay {REPRO}  # run in the folder of this report");
         if let Some(page) = report.html(&again) {
             put(&place.join(PAGE), page)?;
         }
@@ -391,12 +422,13 @@ impl Folder {
         Ok(())
     }
 
-    /// Writes the summary. [`JUNIT`] is for who knows how this program is called.
+    /// Finalizes the results and writes the summary. The caller writes [`JUNIT`], which needs the
+    /// program's name.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if a file cannot be written.
     pub fn finish(&mut self, summary: &Summary, title: &str) -> io::Result<()> {
-        self.settle()?;
+        self.commit_results()?;
         put(&self.path.join("summary.json"), summary.to_json())?;
         remove(fs::remove_file(self.path.join(spent::FILE)))?;
         put(
@@ -406,12 +438,13 @@ impl Folder {
     }
 }
 
-/// Takes a folder for this process alone; the system gives it back when the process ends, however
-/// that comes about. It is the folder that is locked, because its files are replaced. None where the
-/// system has no such locks.
+/// Locks a folder exclusively until the returned file is dropped or the process ends. Returns
+/// `None` if the system cannot lock it.
+///
+/// The lock is on the folder itself, because the files in it get replaced.
 ///
 /// # Errors
-/// When another process has it.
+/// Fails if another process holds the lock.
 pub fn hold(path: &Path) -> io::Result<Option<File>> {
     let Ok(folder) = File::open(path) else {
         return Ok(None);
@@ -420,25 +453,26 @@ pub fn hold(path: &Path) -> io::Result<Option<File>> {
         Ok(()) => Ok(Some(folder)),
         Err(TryLockError::WouldBlock) => Err(io::Error::new(
             io::ErrorKind::WouldBlock,
-            "another sweep writes there; wait for its end, or name another folder with --out",
+            "another sweep is writing to this folder; wait for it, or choose another folder with \
+             --out",
         )),
         Err(TryLockError::Error(_)) => Ok(None),
     }
 }
 
-/// Whether a folder is refused, so that another one has to be named, and nothing is broken.
+/// Whether `error` means that the user must choose another folder, rather than an I/O failure.
 #[must_use]
 pub fn is_refused(error: &io::Error) -> bool {
     [io::ErrorKind::WouldBlock, io::ErrorKind::InvalidInput].contains(&error.kind())
 }
 
-/// Where what is kept of a failure is, in a sweep's folder.
+/// Returns the folder for the artifacts of a failure, within the result folder `path`.
 #[must_use]
 pub fn of_failure(path: &Path, fingerprint: &str) -> PathBuf {
     path.join("failures").join(fingerprint)
 }
 
-/// A failure's reproducer, from the sweep's folder.
+/// Returns the path of a failure's reproducer, relative to the result folder.
 #[must_use]
 pub fn repro_path(fingerprint: &str) -> String {
     format!("failures/{fingerprint}/{REPRO}")
@@ -446,17 +480,20 @@ pub fn repro_path(fingerprint: &str) -> String {
 
 const SUMMARIES: [&str; 3] = ["summary.json", "summary.md", JUNIT];
 
-/// What a sweep writes over.
-fn ours() -> impl Iterator<Item = &'static str> {
+/// Returns the names of the files that a new sweep overwrites.
+fn overwritten_files() -> impl Iterator<Item = &'static str> {
     SUMMARIES.into_iter().chain([RESULTS, spent::FILE])
 }
 
-/// The paths of the files that a result folder may hold, apart from `failures/`.
+/// Returns the paths of the files that a result folder may hold, apart from `failures/`.
 pub fn files(path: &Path) -> impl Iterator<Item = PathBuf> {
-    ours().chain([RUN, BESIDE]).map(|name| path.join(name))
+    overwritten_files()
+        .chain([RUN, BESIDE])
+        .map(|name| path.join(name))
 }
 
-/// Checks that results can be written to `path`, which `option` names, without harm to an input.
+/// Checks that results can be written to `path` without overwriting an input. `option` is the flag
+/// that named the path.
 pub fn check_output(
     guard: &mut OutputGuard,
     option: &'static str,
@@ -472,15 +509,15 @@ fn remove_summaries(path: &Path) -> io::Result<()> {
         .try_for_each(|stale| remove(fs::remove_file(path.join(stale))))
 }
 
-/// Whether there is a file with something in it.
-fn is_something(path: &Path) -> bool {
+/// Whether `path` exists and is not empty.
+fn is_nonempty(path: &Path) -> bool {
     fs::metadata(path).is_ok_and(|file| file.len() > 0)
 }
 
-/// What is not there need not be removed.
+/// Ignores a "not found" error in the result of a removal.
 ///
 /// # Errors
-/// All others of a removal.
+/// Returns any other error unchanged.
 pub fn remove(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -491,51 +528,56 @@ pub fn remove(result: io::Result<()>) -> io::Result<()> {
 /// Reads a folder's `run.json`.
 ///
 /// # Errors
-/// When there is none, or it is of another version, in words for people.
+/// Fails if the file is missing or invalid, or has another format version.
 pub fn read_info(path: &Path) -> Result<RunInfo, String> {
     let file = path.join(RUN);
-    let text = fs::read_to_string(&file)
-        .map_err(|error| format!("{}: {error}; give the folder of a sweep", file.display()))?;
-    versioned(&text).map_err(|error| format!("{}: {error}", file.display()))
+    let text = fs::read_to_string(&file).map_err(|error| {
+        format!(
+            "{}: {error}; expected the result folder of a sweep",
+            file.display()
+        )
+    })?;
+    parse_versioned(&text).map_err(|error| format!("{}: {error}", file.display()))
 }
 
-/// Reads a document of this version. That of another has other fields, so its version is looked at
-/// first.
-fn versioned<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+/// Parses a JSON document of the current format. The version is checked first, because other
+/// versions have other fields.
+fn parse_versioned<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     #[derive(Deserialize)]
     struct Version {
         format: u32,
     }
-    let broken = |error: serde_json::Error| format!("{error}: it is not whole; sweep anew");
+    let broken =
+        |error: serde_json::Error| format!("{error}: the file is damaged; start a new sweep");
     let Version { format } = serde_json::from_str(text).map_err(broken)?;
     if format == FORMAT {
         serde_json::from_str(text).map_err(broken)
     } else {
         Err(format!(
-            "format {format} is not {FORMAT}, the one that this synod reads; sweep anew"
+            "the file has format {format}, but this build reads format {FORMAT}; start a new sweep"
         ))
     }
 }
 
-/// Reads a folder's `summary.json`, if the sweep came that far.
+/// Reads a folder's `summary.json`. Returns `None` if the sweep did not write one.
 ///
 /// # Errors
-/// When it is there and cannot be read, or is of another version.
+/// Fails if the file is unreadable or invalid, or has another format version.
 pub fn read_summary(path: &Path) -> Result<Option<Summary>, String> {
     let file = path.join("summary.json");
     match fs::read_to_string(&file) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(format!("{}: {error}", file.display())),
-        Ok(text) => versioned(&text)
+        Ok(text) => parse_versioned(&text)
             .map(Some)
             .map_err(|error| format!("{}: {error}", file.display())),
     }
 }
 
-/// What the sweep in a folder has cost so far.
+/// Reads the cost so far of the sweep in a folder.
 ///
 /// # Errors
-/// As of [`read_summary`].
+/// See [`read_summary`].
 pub fn read_cost(path: &Path) -> Result<Cost, String> {
     read_spent(path).map(|spent| spent.cost)
 }
@@ -551,19 +593,19 @@ pub fn read_spent(path: &Path) -> Result<Spent, String> {
         };
         return Ok(Spent { runs, cost });
     }
-    // The age of `run.json` is the sweep's wall time without its pauses.
+    // Resuming backdates `run.json`, so its age is the sweep's wall time without pauses.
     let written = |name: &str| fs::metadata(path.join(name)).and_then(|file| file.modified());
     let last = written(BESIDE).or_else(|_| written(RESULTS));
-    let lasted = last.ok().zip(written(RUN).ok());
-    let lasted = lasted.and_then(|(last, began)| last.duration_since(began).ok());
+    let elapsed = last.ok().zip(written(RUN).ok());
+    let elapsed = elapsed.and_then(|(last, began)| last.duration_since(began).ok());
     let mut spent = Spent::load(path);
     let wall_seconds = &mut spent.cost.wall_seconds;
-    *wall_seconds = wall_seconds.max(lasted.unwrap_or_default().as_secs_f64());
+    *wall_seconds = wall_seconds.max(elapsed.unwrap_or_default().as_secs_f64());
     Ok(spent)
 }
 
-/// Points `latest` beside the folder to it, where the system has links. Failing to is not worth a
-/// word.
+/// Points the symbolic link `latest`, next to the folder, at the folder. Errors are ignored, and
+/// only Unix is supported.
 pub fn link_latest(path: &Path) {
     #[cfg(unix)]
     if let (Some(parent), Some(name)) = (path.parent(), path.file_name()) {

@@ -1,5 +1,6 @@
-//! Golden digests: those of 32 seeds of the mix, committed. They change only with a change that is
-//! meant to change runs.
+//! The golden digests: the committed digests of 32 seeds of the default suite.
+//!
+//! They may change only in a commit that is meant to change the behaviour of runs.
 
 use synod_reports::record::Verdict;
 
@@ -7,19 +8,19 @@ use crate::job::execute;
 use crate::settings::{Item, Keep, Settings, Target};
 use crate::shelf;
 
-/// Where they are, from the workspace's folder.
+/// The path of the digest file, relative to the workspace root.
 pub const PATH: &str = "sim/tests/golden-digests.txt";
 
-/// How many seeds.
+/// The number of seeds in the file.
 pub const SEEDS: u64 = 32;
 
 const HEADING: &str =
     "# Digests of the mix: seed, digest, scenario. Renewed by `cargo xtask bless`. Format 1.\n";
 
-/// The file's content as this build has it.
+/// Returns the content that the file should have for this build.
 ///
 /// # Errors
-/// When a run cannot be made or does not pass.
+/// Fails if a scenario does not load, or if a run is neither passed nor excused.
 pub fn digests() -> Result<String, String> {
     let settings = Settings::default();
     let mut source = shelf::open(&settings)?;
@@ -35,7 +36,7 @@ pub fn digests() -> Result<String, String> {
             .record;
         if !matches!(record.verdict, Verdict::Pass | Verdict::Excused) {
             return Err(format!(
-                "{} seed {seed} is {}: {}",
+                "{} seed {seed} ended as {}: {}",
                 record.scenario,
                 record.verdict.name(),
                 record.message.unwrap_or_default()

@@ -1,12 +1,11 @@
-//! Hunts a planted bug: runs it over fresh seeds of the mix and counts how often it is found,
-//! without stopping at the first time.
+//! Measures how often an injected bug is detected over a range of seeds (`synod hunt`).
 
 use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use synod_check::checkers::jury::Jury;
-use synod_check::verdict::HARNESS;
+use synod_core::run::final_verdict::Cause;
 use synod_reports::hunt::{Count, Share};
 use synod_reports::known::Known;
 use synod_reports::line::ResultLine;
@@ -19,38 +18,39 @@ use crate::seeds::Seeds;
 use crate::settings::{Judges, Settings, Target};
 use crate::trials::{Detection, Trials, fails};
 
-/// So many of a bug's detections are made again at a time, as they were and without the bug. At most so
-/// many are judged by clients alone, and ablated.
-const TRIALS: usize = 20;
+/// The number of detections that are confirmed per batch. At most this many are also re-run with
+/// black-box checks and passed to the ablation study.
+const CONFIRMATION_BATCH: usize = 20;
 
-/// How a bug is hunted.
+/// The options of a hunt.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The bug, the subject and the judges.
+    /// The run settings, including the bug, the system under test and the check scope.
     pub settings: Settings,
-    /// The scenarios; none: the mix.
+    /// The scenarios to run. Empty for the default suite.
     pub scenarios: Vec<String>,
-    /// What the engine fails by without any bug: that is no detection, and not unsound.
+    /// The engine's known failures. They count neither as detections nor as unsound.
     pub known: Vec<Known>,
     /// The first batch of seeds.
     pub seeds: Seeds,
-    /// Further batches of the same size are added until the bug was found or so many seeds were
-    /// run.
+    /// The maximum number of seeds. Batches of the same size are added until the bug is detected or
+    /// this limit is reached.
     pub up_to: u64,
-    /// Stop at the first detection.
+    /// Whether to stop at the first detection.
     pub until_found: bool,
-    /// Ask which checks and faults the detections need.
+    /// Whether to determine which checks and faults the detections need.
     pub ablate: bool,
-    /// Workers.
+    /// The number of workers.
     pub jobs: usize,
-    /// A run that takes longer does not end.
+    /// The CPU time after which a run counts as hung.
     pub hang_after: Duration,
 }
 
-/// Hunts one bug. `place` opens a place of work with these settings; `progress` hears of every run.
+/// Hunts one bug. `place` provides the workers for given settings, and `progress` is called after
+/// every run.
 ///
 /// # Errors
-/// When the harness itself fails.
+/// Fails if the harness itself fails.
 pub fn hunt<'a>(
     plan: &Plan,
     halt: &AtomicBool,
@@ -62,9 +62,9 @@ pub fn hunt<'a>(
 
 /// The result of [`hunt_within`].
 pub struct Hunted {
-    /// The runs and their detections.
+    /// The counts of runs and detections.
     pub count: Count,
-    /// Whether the CPU limit ended the search before the plan did.
+    /// Whether the CPU limit ended the search early.
     pub cpu_limit_reached: bool,
 }
 
@@ -97,7 +97,7 @@ pub fn hunt_within<'a>(
     let batch = (plan.seeds.end - plan.seeds.start).max(1);
     let batch = batch.saturating_mul(each);
     let end = u64::MAX;
-    let all = seeds_of(&plan.scenarios, Seeds { end, ..plan.seeds });
+    let all = targets_of(&plan.scenarios, Seeds { end, ..plan.seeds });
     let mut most = batch;
     let cpu_limit_reached = loop {
         let before = count.runs;
@@ -117,9 +117,9 @@ pub fn hunt_within<'a>(
             }
             ControlFlow::Continue(())
         })?;
-        found.extend(sound(plan, &mut trials, new, &mut count)?);
+        found.extend(confirm(plan, &mut trials, new, &mut count)?);
         let enough = !found.is_empty() && (plan.until_found || count.runs >= most);
-        // Seeds have an end.
+        // An empty batch means that the seeds are exhausted.
         let is_over = count.runs == before;
         if enough || is_over || halt.load(std::sync::atomic::Ordering::Relaxed) {
             break false;
@@ -140,14 +140,14 @@ pub fn hunt_within<'a>(
         count.first_check.clone_from(&record.check);
         count.first_run = Some((record.scenario.clone(), record.seed));
     }
-    found.truncate(TRIALS);
+    found.truncate(CONFIRMATION_BATCH);
     count.client_visible = match plan.settings.judges.unwrap_or_default() {
         Judges::Client => count.detections > 0,
-        Judges::All => seen_by_clients(plan, &mut trials, &found)?,
+        Judges::All => is_client_visible(plan, &mut trials, &found)?,
     };
     if plan.ablate && !found.is_empty() {
         let ablation = ablate(&plan.settings, &mut trials, &found)?;
-        // Of what was interrupted the rest would look as if nobody had needed it.
+        // Discard an interrupted study: its missing runs would look like unneeded checks.
         let whole = !halt.load(std::sync::atomic::Ordering::Relaxed);
         count.ablation = whole.then_some(ablation);
     }
@@ -157,7 +157,7 @@ pub fn hunt_within<'a>(
     })
 }
 
-fn seeds_of(scenarios: &[String], seeds: Seeds) -> impl Iterator<Item = Target> + Clone + Send {
+fn targets_of(scenarios: &[String], seeds: Seeds) -> impl Iterator<Item = Target> + Clone + Send {
     (seeds.start..seeds.end).flat_map(move |seed| {
         if scenarios.is_empty() {
             vec![Target::Mix(seed)]
@@ -170,7 +170,7 @@ fn seeds_of(scenarios: &[String], seeds: Seeds) -> impl Iterator<Item = Target> 
     })
 }
 
-/// Adds a run. True when the bug was found in it.
+/// Counts a run, and returns whether it detected the bug.
 fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
     let record = &line.record;
     let (reached, triggered) = record.bug.unwrap_or((0, 0));
@@ -185,10 +185,9 @@ fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
     if !fails(line) {
         return false;
     }
-    // Whoever counts what its bugs do knows that this one did nothing here. And that the harness
-    // fails is no work of a check's.
-    let idle = record.bug.is_some() && triggered == 0;
-    if idle || record.check.as_deref() == Some(HARNESS) {
+    // A failure is not a detection if the bug never triggered, or if the harness itself panicked.
+    let never_triggered = record.bug.is_some() && triggered == 0;
+    if never_triggered || Cause::of(record) == Some(Cause::HarnessPanic) {
         count.add_unsound(record);
         return false;
     }
@@ -199,7 +198,7 @@ fn add(count: &mut Count, line: &ResultLine, cpu_ns: u64) -> bool {
     true
 }
 
-/// What this run's scenario and strategy have of all runs.
+/// Returns the counters for the run's scenario and for its strategy.
 fn shares<'c>(count: &'c mut Count, line: &ResultLine) -> impl Iterator<Item = &'c mut Share> {
     let scenario = count.scenarios.entry(line.record.scenario.clone());
     let strategy = line.strategy.clone();
@@ -207,15 +206,15 @@ fn shares<'c>(count: &'c mut Count, line: &ResultLine) -> impl Iterator<Item = &
     std::iter::once(scenario.or_default()).chain(strategy)
 }
 
-/// Those of these detections that come again and do not come without the bug. The others are taken
-/// back. Where the first are all sound, the rest is believed.
-fn sound(
+/// Returns the detections that reproduce and that pass without the bug, and recounts the others as
+/// unsound. If the whole first batch is confirmed, the rest is accepted without re-runs.
+fn confirm(
     plan: &Plan,
     trials: &mut Trials<'_, '_>,
     new: Vec<Detection>,
     count: &mut Count,
 ) -> Result<Vec<Detection>, Broken> {
-    let honest = Settings {
+    let without_bug = Settings {
         bug: None,
         ..plan.settings.clone()
     };
@@ -223,10 +222,10 @@ fn sound(
     let mut all_sound = true;
     let mut new = new.into_iter().peekable();
     while new.peek().is_some() {
-        let some: Vec<Detection> = new.by_ref().take(TRIALS).collect();
+        let some: Vec<Detection> = new.by_ref().take(CONFIRMATION_BATCH).collect();
         let targets: Vec<Target> = some.iter().map(|one| one.target.clone()).collect();
         let again = trials.lines(&plan.settings, &targets)?;
-        let without = trials.lines(&honest, &targets)?;
+        let without = trials.lines(&without_bug, &targets)?;
         if again.len() < some.len() || without.len() < some.len() {
             sound.extend(some);
             break; // Interrupted.
@@ -255,13 +254,14 @@ fn sound(
     Ok(sound)
 }
 
-/// Whether some of these runs fail with contracts and facts off, judged by what clients see.
-fn seen_by_clients(
+/// Whether any detection also fails with only black-box checks, without assertions or
+/// instrumentation.
+fn is_client_visible(
     plan: &Plan,
     trials: &mut Trials<'_, '_>,
     found: &[Detection],
 ) -> Result<bool, Broken> {
-    // Whether clients see the bug is asked of all that they see, whoever judged before.
+    // Enable every black-box check, regardless of the hunt's own filter.
     let settings = Settings {
         judges: Some(Judges::Client),
         only: Jury::default(),
@@ -287,6 +287,7 @@ mod tests {
     use super::*;
     use crate::fake::{Behaviour, Fake};
     use crate::lost;
+    use synod_check::verdict::HARNESS;
     use synod_reports::ablation::Part;
     use synod_reports::fingerprint::fingerprint;
     use synod_scenario::choices::Strategy;
@@ -315,11 +316,11 @@ mod tests {
     fn counted(behaviour: Behaviour, plan: &Plan) -> Count {
         let halt = AtomicBool::new(false);
         let mut open = |_: &Settings| Ok(Place::Here(Box::leak(Box::new(Fake::new(behaviour)))));
-        hunt(plan, &halt, &mut open, &mut |_| ()).expect("it works")
+        hunt(plan, &halt, &mut open, &mut |_| ()).expect("the harness does not fail")
     }
 
     #[test]
-    fn it_does_not_stop_at_the_first_detection_unless_told_to() {
+    fn hunt_continues_after_a_detection_unless_asked_to_stop() {
         let seeds = Seeds { start: 1, end: 101 };
         let whole = count(Behaviour::BugFailsEvery(10), seeds, 0, false);
         assert_eq!(
@@ -336,10 +337,10 @@ mod tests {
     }
 
     #[test]
-    fn detections_tell_what_they_need() {
+    fn ablation_finds_the_needed_checks_and_faults() {
         let seeds = Seeds { start: 1, end: 101 };
         let count = count(Behaviour::BugFailsEvery(20), seeds, 0, false);
-        let ablation = count.ablation.expect("it was asked");
+        let ablation = count.ablation.expect("the ablation was requested");
         let part = |of: &BTreeMap<String, Part>, name| (of[name].present, of[name].needed);
         assert_eq!(ablation.detections, 5);
         assert_eq!(part(&ablation.checks, "agreement"), (5, 5));
@@ -349,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn no_fault_is_needed_where_choices_hang_on_each_other() {
+    fn faults_are_not_ablated_if_decisions_depend_on_each_other() {
         for strategy in [Strategy::Priorities, Strategy::Branching] {
             let mut plan = plan(Seeds { start: 1, end: 101 }, 0, false);
             plan.settings.strategy = Some(strategy);
@@ -357,7 +358,7 @@ mod tests {
             let shares = count.strategies.values();
             let shares: Vec<_> = shares.map(|one| (one.runs, one.detections)).collect();
             assert_eq!(shares, [(100, 5)], "{strategy:?}");
-            let ablation = count.ablation.expect("it was asked");
+            let ablation = count.ablation.expect("the ablation was requested");
             assert_eq!(
                 (ablation.detections, ablation.checks["agreement"].needed),
                 (5, 5)
@@ -367,16 +368,16 @@ mod tests {
     }
 
     #[test]
-    fn a_check_is_needed_that_finds_nothing_alone_when_nothing_is_found_without_it() {
+    fn check_can_be_needed_without_detecting_the_bug_alone() {
         let seeds = Seeds { start: 1, end: 101 };
         let count = count(Behaviour::BugFailsTogether(20), seeds, 0, false);
-        let checks = count.ablation.expect("it was asked").checks;
+        let checks = count.ablation.expect("the ablation was requested").checks;
         let part = |name: &str| (checks[name].present, checks[name].needed);
         assert_eq!((part("agreement"), part("prefix")), ((0, 5), (0, 0)));
     }
 
     #[test]
-    fn what_was_interrupted_or_not_found_says_nothing_of_needs() {
+    fn interrupted_or_unsuccessful_hunt_has_no_ablation() {
         let seeds = Seeds { start: 1, end: 101 };
         let not_found = count(Behaviour::Pass, seeds, 0, false);
         assert_eq!(not_found.ablation, None);
@@ -389,12 +390,12 @@ mod tests {
         let interrupted = hunt(&plan, &halt, &mut open, &mut |count| {
             halt.store(count.detections == 2, std::sync::atomic::Ordering::Relaxed);
         });
-        let interrupted = interrupted.expect("it works");
+        let interrupted = interrupted.expect("the harness does not fail");
         assert_eq!((interrupted.detections, interrupted.ablation), (2, None));
     }
 
     #[test]
-    fn what_fails_without_the_bug_or_not_again_is_unsound() {
+    fn failure_not_caused_by_the_bug_is_unsound() {
         let seeds = Seeds { start: 0, end: 50 };
         let anyway = count(Behaviour::FailEvery(10), seeds, 0, false);
         assert_eq!((anyway.detections, anyway.unsound), (0, 5));
@@ -404,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_of_the_engine_is_no_work_of_the_bug() {
+    fn known_failure_is_not_a_detection() {
         let mut plan = plan(Seeds { start: 0, end: 50 }, 0, false);
         plan.known = vec![Known {
             fingerprint: fingerprint("agreement", "slot 0: two values"),
@@ -413,13 +414,13 @@ mod tests {
             until: "2030-01-01".to_owned(),
             runs: 0,
         }];
-        // Seeds 0 and 30 are of that scenario.
+        // Seeds 0 and 30 run that scenario.
         assert_eq!(counted(Behaviour::FailEvery(10), &plan).unsound, 3);
         assert_eq!(counted(Behaviour::BugFailsEvery(10), &plan).detections, 3);
     }
 
     #[test]
-    fn lost_runs_are_no_detections() {
+    fn lost_runs_are_not_detections() {
         let mut count = Count::default();
         for check in [synod_check::verdict::HANG, synod_check::verdict::CRASH] {
             assert!(!add(
@@ -433,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failure_of_the_harness_is_no_detection() {
+    fn harness_panic_is_not_a_detection() {
         let mut count = Count::default();
         let mut line = lost::line("a", 1, HARNESS, String::new());
         line.record.verdict = Verdict::Panic;
@@ -442,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bug_that_hides_gets_more_seeds() {
+    fn undetected_bug_gets_more_batches_of_seeds() {
         let seeds = Seeds { start: 1, end: 51 };
         let late = count(Behaviour::BugFailsEvery(120), seeds, 1_000, false);
         assert_eq!((late.runs, late.detections), (150, 1));

@@ -1,15 +1,17 @@
-//! The file of known failures: each by its fingerprint, perhaps in some scenarios alone, with a reason and
-//! the day on which it counts again.
+//! Reads the file of known failures (`--known`).
+//!
+//! Each entry has a fingerprint, a reason, an expiry date and, optionally, the scenarios that it
+//! applies to.
 
 use std::fs;
 use std::path::Path;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde::Deserialize;
 use synod_reports::known::{Known, is_fingerprint};
+use toml::value::Datetime;
 
-use crate::calendar::date;
-
-/// The file.
+/// The content of the file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -27,24 +29,34 @@ struct Entry {
     until: String,
 }
 
-/// The known failures of a file, and a sentence for each whose day is past: it counts again.
+/// Returns the entries that are still valid, and a warning for each expired entry.
 ///
 /// # Errors
-/// When the file cannot be read, or an entry says nothing, or no day.
+/// Fails if the file cannot be read, or if an entry has an invalid fingerprint, reason or date.
 pub fn read(path: &Path) -> Result<(Vec<Known>, Vec<String>), String> {
     let shown = path.display();
     let text = fs::read_to_string(path).map_err(|error| format!("{shown}: {error}"))?;
-    of(&text, &date()).map_err(|error| format!("{shown}: {error}"))
+    parse(&text, &today()).map_err(|error| format!("{shown}: {error}"))
 }
 
-fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
+/// Returns the current date in UTC, as `YYYY-MM-DD`.
+#[must_use]
+pub fn today() -> String {
+    // `humantime` panics on a time before 1970.
+    let now = SystemTime::now().max(UNIX_EPOCH);
+    let mut timestamp = humantime::format_rfc3339_seconds(now).to_string();
+    timestamp.truncate("YYYY-MM-DD".len());
+    timestamp
+}
+
+fn parse(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
     let file: File = toml::from_str(text).map_err(|error| {
         format!(
-            "{error}write each as [[known]] with fingerprint = \"agreement-1a2b3c4d\", reason = \
-             \"...\" and until = \"2030-12-31\""
+            "{error}write each entry as [[known]] with fingerprint = \"agreement-1a2b3c4d\", \
+             reason = \"...\" and until = \"2030-12-31\""
         )
     })?;
-    let (mut known, mut past) = (Vec::new(), Vec::new());
+    let (mut known, mut expired) = (Vec::new(), Vec::new());
     for Entry {
         fingerprint,
         scenarios,
@@ -52,9 +64,9 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
         until,
     } in file.known
     {
-        if !is_day(&until) {
+        if !is_date(&until) {
             return Err(format!(
-                "until = {until:?} of {fingerprint} is no day: write \"2030-12-31\""
+                "{fingerprint}: until = {until:?} is not a date such as \"2030-12-31\""
             ));
         }
         if reason.trim().is_empty() {
@@ -62,14 +74,16 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
         }
         if scenarios.is_empty() && !is_fingerprint(&fingerprint) {
             return Err(format!(
-                "{fingerprint} is no fingerprint: write one as a summary has it, like agreement-1a2b3c4d, \
-                 or name the scenarios in which all failures of that check are known, but those of safety"
+                "{fingerprint} is not a fingerprint: copy one from a summary, such as \
+                 agreement-1a2b3c4d, or list `scenarios` to match all failures of that check in \
+                 them, except safety violations"
             ));
         }
-        // Days that are written so are in the order of their text.
+        // `YYYY-MM-DD` dates sort chronologically as text.
         if until.as_str() < today {
-            past.push(format!(
-                "{fingerprint} was known until {until}, and counts again: {reason}"
+            expired.push(format!(
+                "the known failure {fingerprint} expired after {until} and counts as a failure \
+                 again: {reason}"
             ));
         } else {
             known.push(Known {
@@ -81,10 +95,11 @@ fn of(text: &str, today: &str) -> Result<(Vec<Known>, Vec<String>), String> {
             });
         }
     }
-    Ok((known, past))
+    Ok((known, expired))
 }
 
-/// A sentence for each name of a scenario that is none of these, and nearly one.
+/// Returns a warning for each scenario name in `known` that is not in `swept` but resembles a name
+/// that is.
 #[must_use]
 pub fn misspelt(known: &[Known], swept: &[String]) -> Vec<String> {
     let named = known.iter().flat_map(|known| &known.scenarios);
@@ -97,47 +112,33 @@ pub fn misspelt(known: &[Known], swept: &[String]) -> Vec<String> {
         };
         let near = swept.iter().find(is_near)?;
         Some(format!(
-            "a failure is known in `{name}`, and no scenario of this sweep is called so; there is `{near}`"
+            "a known failure names the scenario `{name}`, which is not in this sweep; did you \
+             mean `{near}`?"
         ))
     };
-    let strange = named.filter(|name| !swept.contains(name));
-    strange.filter_map(hint).collect()
+    let unknown = named.filter(|name| !swept.contains(name));
+    unknown.filter_map(hint).collect()
 }
 
-/// A sentence for each name of a check that is none of these, and nearly one. A subject may have checks of its own.
+/// Returns a warning for each check name in `known` that is not in `checks` but resembles a name
+/// that is. Other names are accepted, because a system under test may define its own checks.
 #[must_use]
 pub fn misspelt_checks(known: &[Known], checks: &[&str]) -> Vec<String> {
     let hint = |name: &str| {
         let near = (checks.iter()).find(|own| strsim::osa_distance(name, own) <= 2)?;
         Some(format!(
-            "failures of `{name}` are known, and no check is called so; there is `{near}`"
+            "a known failure names the unknown check `{name}`; did you mean `{near}`?"
         ))
     };
     let named = known.iter().map(|known| known.fingerprint.as_str());
-    let strange = named.filter(|name| !checks.contains(name));
-    strange.filter_map(hint).collect()
+    let unknown = named.filter(|name| !checks.contains(name));
+    unknown.filter_map(hint).collect()
 }
 
-fn is_day(text: &str) -> bool {
-    let parts: Vec<&str> = text.split('-').collect();
-    let [year, month, day] = &parts[..] else {
-        return false;
-    };
-    let number = |part: &str, digits: usize| {
-        let plain = part.len() == digits && part.bytes().all(|byte| byte.is_ascii_digit());
-        plain.then(|| part.parse::<u32>().ok()).flatten()
-    };
-    let (Some(year), Some(month), Some(day)) = (number(year, 4), number(month, 2), number(day, 2))
-    else {
-        return false;
-    };
-    let is_leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-    let last = match month {
-        2 => 28 + u32::from(is_leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    };
-    (1..=12).contains(&month) && (1..=last).contains(&day)
+/// Whether `text` is a valid calendar date of the form `YYYY-MM-DD`.
+fn is_date(text: &str) -> bool {
+    let parsed = text.parse::<Datetime>();
+    text.len() == "YYYY-MM-DD".len() && parsed.is_ok_and(|it| it.date.is_some())
 }
 
 #[cfg(test)]
@@ -145,27 +146,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_is_known_until_its_day_is_past() {
+    fn entry_expires_after_its_date() {
         let text =
             "[[known]]\nfingerprint = \"a-1a2b3c4d\"\nreason = \"#7\"\nuntil = \"2026-03-01\"\n";
-        let on = |today| of(text, today).expect("it can be read");
+        let on = |today| parse(text, today).expect("the file is valid");
         assert_eq!(on("2026-03-01").0.len(), 1);
-        let (known, past) = on("2026-03-02");
+        let (known, expired) = on("2026-03-02");
         assert!(known.is_empty());
         assert_eq!(
-            past,
-            ["a-1a2b3c4d was known until 2026-03-01, and counts again: #7"]
+            expired,
+            [
+                "the known failure a-1a2b3c4d expired after 2026-03-01 and counts as a failure \
+                 again: #7"
+            ]
         );
-        assert_eq!(of("", "2026-01-01"), Ok((Vec::new(), Vec::new())));
+        assert_eq!(parse("", "2026-01-01"), Ok((Vec::new(), Vec::new())));
+        assert!(is_date(&today()) && is_date("2028-02-29"));
     }
 
     #[test]
-    fn a_scenario_that_is_nearly_one_of_the_sweep_is_pointed_out() {
+    fn misspelt_scenario_gets_a_suggestion() {
         let hints = |name: &str| {
             let text = format!(
                 "[[known]]\nfingerprint = \"a\"\nscenarios = [{name:?}]\nreason = \"#7\"\nuntil = \"2030-01-01\"\n"
             );
-            let (known, _) = of(&text, "2026-01-01").expect("it can be read");
+            let (known, _) = parse(&text, "2026-01-01").expect("the file is valid");
             misspelt(&known, &["some/disk".to_owned()]).len()
         };
         let near = ["some/disc", "disk", "some/", "some/disk.toml"];
@@ -174,12 +179,12 @@ mod tests {
     }
 
     #[test]
-    fn a_check_that_is_nearly_one_of_a_run_is_pointed_out() {
+    fn misspelt_check_gets_a_suggestion() {
         let hints = |name: &str| {
             let text = format!(
                 "[[known]]\nfingerprint = {name:?}\nscenarios = [\"a\"]\nreason = \"#7\"\nuntil = \"2030-01-01\"\n"
             );
-            let (known, _) = of(&text, "2026-01-01").expect("it can be read");
+            let (known, _) = parse(&text, "2026-01-01").expect("the file is valid");
             misspelt_checks(&known, &["last-quorum-audit", "progress"]).len()
         };
         assert_eq!(["progres", "last_quorum_audit"].map(hints), [1; 2]);
@@ -187,11 +192,11 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_entry_says_what_to_write() {
+    fn invalid_entry_gets_a_helpful_error() {
         let entry = |reason: &str, until: &str| {
             let text =
                 format!("[[known]]\nfingerprint = \"a\"\nreason = {reason:?}\nuntil = {until:?}\n");
-            of(&text, "2026-01-01").expect_err("it is wrong")
+            parse(&text, "2026-01-01").expect_err("the entry is invalid")
         };
         for until in [
             "tomorrow",
@@ -201,11 +206,11 @@ mod tests {
             "2030-02-29",
             "26-01-01",
         ] {
-            assert!(entry("x", until).contains("is no day"), "{until}");
+            assert!(entry("x", until).contains("is not a date"), "{until}");
         }
         assert_eq!(entry(" ", "2026-02-02"), "a has no reason");
-        assert!(entry("x", "2026-02-02").contains("a is no fingerprint"));
-        let unknown = of("[[known]]\nfingerprnt = \"a\"\n", "2026-01-01");
+        assert!(entry("x", "2026-02-02").contains("a is not a fingerprint"));
+        let unknown = parse("[[known]]\nfingerprnt = \"a\"\n", "2026-01-01");
         assert!(unknown.is_err_and(|message| message.contains("[[known]] with fingerprint")));
     }
 }

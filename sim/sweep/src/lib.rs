@@ -1,21 +1,62 @@
-//! Many runs: which ones, in which processes, in what order they are told, and what they add up to.
+//! Runs many simulations in worker processes, stores their results, and analyses their failures.
 //!
-//! [`settings`] says what is swept. [`source`] makes plans of it and runs them, and [`shelf`] is
-//! the source that the scenarios are behind; [`job`] is one run with all that a sweep wants of it;
-//! [`endings`] name what no check of it finds, and [`lost`] is one without an end. [`roster`] numbers the runs. A [`worker`] is a
-//! process that does jobs in a [`memory`] of its own, a [`child`] is a worker as its parent sees it,
-//! a [`pool`] keeps several of them busy and outlives their deaths, and [`order`] puts what comes
-//! back into seed order. [`repeats`] are made of what fails. [`coordinator`] joins these into a
-//! sweep that writes its [`folder`], of which the [`old`] ones go; [`shrinking`] makes its failures [`smaller`].
-//! [`results`] are read back line by line, and [`merge`] joins the folders of shards.
+//! A *sweep* runs a set of scenarios over a range of seeds. Apart from timings, its result folder
+//! depends only on the build and the [`RunInfo`](folder::RunInfo): the number of workers, sharding,
+//! and interruptions do not change a byte of it.
 //!
-//! Outside a run: clocks, threads and the environment are used here, and nothing of them reaches a
-//! run.
+//! This runs two seeds of one scenario in the current process:
+//!
+//! ```
+//! use synod_builtin as _; // Registers the built-in engines.
+//! use synod_reports::record::Verdict;
+//! use synod_sweep::settings::{Item, Keep, Settings, Target};
+//! use synod_sweep::{job, shelf};
+//!
+//! let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios/smoke/healthy-3.toml");
+//! let settings = Settings {
+//!     scenarios: vec![file.to_owned()],
+//!     ..Settings::default()
+//! };
+//! let mut source = shelf::open(&settings)?;
+//! for seed in 0..2 {
+//!     let target = Target::Scenario("smoke/healthy-3".to_owned(), seed);
+//!     let item = Item { number: seed, target, keep: Keep::Line };
+//!     let report = job::execute(source.as_mut(), &settings, &item, &mut |_| ())?;
+//!     assert_eq!(report.line.record.verdict, Verdict::Pass);
+//! }
+//! # Ok::<(), String>(())
+//! ```
+//!
+//! # How a sweep runs
+//!
+//! 1. [`shelf`] resolves the [`settings`] to scenarios, and [`roster`] numbers the runs.
+//! 2. The [`coordinator`] hands the runs to a [`pool`] of [`worker`] processes. The pool replaces a
+//!    worker that crashes, hangs or exceeds its [`memory`] limit.
+//! 3. A worker executes each [`job`]. [`synod_core::run::final_verdict`] decides the verdict.
+//! 4. The coordinator puts the results back in [`order`], and appends them to the result
+//!    [`folder`].
+//! 5. The first run of each distinct failure is re-run with recording on ([`repeats`]), and may be
+//!    shrunk ([`shrinking`]).
+//!
+//! # Other commands
+//!
+//! | Module | Purpose |
+//! |---|---|
+//! | [`merge`] | combines the result folders of shards |
+//! | [`shrink`] | minimizes a failing plan |
+//! | [`explain`] | finds the faults and events that caused a failure |
+//! | [`page`] | builds the data of the HTML report |
+//! | [`hunt`] | measures how often an injected bug is detected |
+//! | [`tryout`] | measures what a scenario exercises |
+//! | [`bench`](mod@bench) | measures the simulator's speed |
+//!
+//! Unlike the simulator core, this crate uses clocks, threads and environment variables. None of
+//! them may influence a run.
 
 #![expect(
     clippy::disallowed_types,
     clippy::disallowed_methods,
-    reason = "the sweep is the host: it watches the wall clock, starts threads and processes"
+    reason = "a sweep runs outside the simulation: it reads the clock, starts threads and processes"
 )]
 
 pub mod ablation;
@@ -23,7 +64,6 @@ pub mod applying;
 pub mod bench;
 pub mod bug_card;
 pub mod build;
-pub mod calendar;
 pub mod child;
 pub mod coordinator;
 pub mod cost;
@@ -34,8 +74,6 @@ pub mod fake;
 pub mod file;
 pub mod folder;
 pub mod golden;
-#[cfg(all(test, target_os = "linux"))]
-pub mod hoarder;
 pub mod hunt;
 pub mod job;
 pub mod job_log;

@@ -1,18 +1,16 @@
-//! Runs that do not come to an end by themselves: what they are called, and the line that stands for
-//! them in the results.
+//! The result of a *lost* run: a run that hung, crashed its worker or ran out of memory.
 //!
-//! Such a run is the verdict `lost`. It says nothing about a property, and nothing about a panic of
-//! the subject, which would have been caught. A run is held to be lost when a fresh worker, which
-//! has made no other run, does not come back from it either; a hang, which is measured in CPU time,
-//! counts at once.
+//! The verdict `lost` says nothing about any checked property. An ordinary panic is caught, and
+//! does not lose a run. A crash counts only if a fresh worker also dies in the same run. A hang is
+//! measured in CPU time, and counts the first time.
 
 use synod_reports::line::ResultLine;
 use synod_reports::record::{RunRecord, Verdict};
 
-/// How a worker's line begins that says why it gives up a run.
+/// The prefix of the line on standard error with which a worker reports a hung step.
 pub const ENDLESS: &str = "synod-worker endless: ";
 
-/// The line of a run that is lost.
+/// Returns the result line of a lost run.
 #[must_use]
 pub fn line(scenario: &str, seed: u64, check: &str, message: String) -> ResultLine {
     ResultLine::new(RunRecord {

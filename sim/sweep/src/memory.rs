@@ -1,14 +1,14 @@
-//! The memory of a worker: an address space of its own, so that a run that takes memory without
-//! bound ends at the same place on every machine, and ends alone.
+//! Limits a worker's address space, so that a run that allocates without bound fails at the same
+//! point on every machine and does not affect other runs.
 //!
-//! A run is held to [accounted bytes](synod_core::run::ACCOUNTED_BYTES_MAX) first, which is a matter of
-//! the run alone. This is for what accounts for nothing, or takes everything in a single step.
+//! The first limit on a run is its [accounted bytes](synod_core::run::ACCOUNTED_BYTES_MAX), which
+//! is deterministic. This limit catches memory that is not accounted, or is allocated in one step.
 
-/// Bytes that a worker may map, some fifty times what it uses. What the allocator reserves for
-/// itself counts, a gibibyte as it begins.
+/// A worker's address space limit in bytes, about 50 times its normal use. It includes the 1 GiB
+/// that the allocator reserves at startup.
 pub const ADDRESS_SPACE: u64 = 2 << 30;
 
-/// Limits the address space of this process to so many bytes, or to what it is limited to already.
+/// Limits the address space of this process to `bytes`, unless the limit is already lower.
 /// This has no effect on macOS, which rejects or ignores the limit, or on systems other than Unix.
 pub fn limit(bytes: u64) {
     #[cfg(unix)]
@@ -22,9 +22,12 @@ pub fn limit(bytes: u64) {
     let _ = bytes;
 }
 
-/// Whether this line on standard error is the last word of a process that was refused memory.
+/// Whether a line of standard error is the Rust runtime's message for a failed allocation.
 #[must_use]
 pub fn is_refusal(line: &str) -> bool {
     line.split_once("memory allocation of ")
         .is_some_and(|(_, rest)| rest.ends_with(" bytes failed"))
 }
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests;

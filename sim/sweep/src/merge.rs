@@ -1,5 +1,5 @@
-//! Joins the folders of all shards of a sweep into the folder that the unsharded sweep would have
-//! written.
+//! Merges the result folders of a sweep's shards into the folder that the unsharded sweep would
+//! have written.
 //!
 //! [`merge`] requires every shard. The command also merges an incomplete set, so that one lost
 //! shard does not hide the failures of the others.
@@ -24,7 +24,7 @@ use crate::spent::Spent;
 /// Why a merge failed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Error {
-    /// The shards do not fit each other, or cannot be read.
+    /// The shards are unreadable, incomplete or from different sweeps.
     #[error("{0}")]
     Input(String),
     /// The result cannot be written.
@@ -32,10 +32,10 @@ pub enum Error {
     Output(String),
 }
 
-/// Joins the shards in these folders.
+/// Merges the folders in `shards` into `out`.
 ///
 /// # Errors
-/// When they are not all the shards of one sweep, or something cannot be read or written.
+/// Fails unless the folders are exactly the shards of one sweep, or on an I/O error.
 pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error> {
     let shards = ShardSet::read(shards).map_err(Error::Input)?;
     if let Some(problem) = shards.skipped.first().cloned().or(shards.missing_message()) {
@@ -44,7 +44,7 @@ pub fn merge(shards: &[PathBuf], out: &Path) -> Result<(RunInfo, Summary), Error
     shards.merge_into(out)
 }
 
-/// The most missing shards that are named.
+/// The maximum number of missing shards that are listed.
 const MISSING_MAX: usize = 256;
 
 /// The result folder of one shard.
@@ -71,13 +71,13 @@ impl ShardFolder {
     }
 }
 
-/// The readable shards of one sweep, which need not be all of them.
+/// The readable shards of one sweep. Some shards may be missing.
 pub struct ShardSet {
     /// Every path that was given, including those that were skipped.
     given: Vec<PathBuf>,
     shards: Vec<ShardFolder>,
     whole: RunInfo,
-    /// For each path that is damaged or is no result folder, why it was skipped.
+    /// The reason for skipping each path that is damaged or is not a result folder.
     pub skipped: Vec<String>,
     /// The first [`MISSING_MAX`] shards without readable results, as `K/N`.
     pub missing: Vec<String>,
@@ -98,20 +98,20 @@ impl ShardSet {
         }
         Ok(Self {
             given: paths.to_vec(),
-            whole: fit(&shards)?,
+            whole: common_info(&shards)?,
             missing: missing(&shards)?,
             shards,
             skipped,
         })
     }
 
-    /// Names the missing shards, if there are any.
+    /// Returns a message that lists the missing shards, if there are any.
     pub fn missing_message(&self) -> Option<String> {
         let names = self.missing.join(", ");
         (!names.is_empty()).then(|| format!("shards are missing: {names}"))
     }
 
-    /// What was swept, and which shards the totals lack.
+    /// Returns the sweep's title, with a note about missing shards.
     pub fn title(&self) -> String {
         let missing = self.missing_message().map(|it| format!(" ({it})"));
         self.whole.title() + &missing.unwrap_or_default()
@@ -138,15 +138,16 @@ fn count_runs(path: &Path, info: &RunInfo, summary: Option<&Summary>) -> Result<
     let lines = results(path, info)?.try_fold(0, |lines, line| line.map(|_| lines + 1))?;
     match summary {
         Some(Summary { runs, .. }) if lines < *runs => Err(format!(
-            "{} has the results of {lines} of its {runs} runs: copy it again, or sweep that shard again",
+            "{} has results for only {lines} of its {runs} runs: copy the folder again, or rerun \
+             that shard",
             path.display()
         )),
         _ => Ok(lines),
     }
 }
 
-/// The sweep that these are shards of.
-fn fit(shards: &[ShardFolder]) -> Result<RunInfo, String> {
+/// Checks that all shards belong to one sweep, and returns that sweep's description.
+fn common_info(shards: &[ShardFolder]) -> Result<RunInfo, String> {
     let [first, ..] = shards else {
         return Err("there is nothing to merge".to_owned());
     };
@@ -157,25 +158,26 @@ fn fit(shards: &[ShardFolder]) -> Result<RunInfo, String> {
     for ShardFolder { path, info, .. } in shards {
         if info.build != whole.build {
             return Err(format!(
-                "{} is of build {}, {} of {}: digests of different builds cannot be joined",
+                "{} is from build {}, but {} is from build {}: results of different builds cannot \
+                 be merged",
                 path.display(),
                 info.build,
                 first.path.display(),
                 whole.build
             ));
         }
-        let (ours, theirs) = (&whole.settings.hashes, &info.settings.hashes);
-        let edited = ours
+        let (first_hashes, hashes) = (&whole.settings.hashes, &info.settings.hashes);
+        let edited = first_hashes
             .iter()
-            .find(|(name, hash)| theirs.get(*name).is_some_and(|other| other != *hash));
+            .find(|(name, hash)| hashes.get(*name).is_some_and(|other| other != *hash));
         if let Some((name, _)) = edited {
             return Err(format!(
-                "the scenario {name} of {} is not that of {}: it was edited between them",
+                "the scenario {name} differs between {} and {}: it was edited between the shards",
                 first.path.display(),
                 path.display()
             ));
         }
-        // Each machine may take its own time.
+        // Shards may have different time limits.
         if (RunInfo {
             shard: None,
             time: whole.time,
@@ -183,7 +185,8 @@ fn fit(shards: &[ShardFolder]) -> Result<RunInfo, String> {
         }) != whole
         {
             return Err(format!(
-                "{} and {} are not of the same sweep: their run.json differ in more than the shard",
+                "{} and {} are not from the same sweep: their run.json files differ in more than \
+                 the shard",
                 first.path.display(),
                 path.display()
             ));
@@ -192,7 +195,7 @@ fn fit(shards: &[ShardFolder]) -> Result<RunInfo, String> {
     Ok(whole)
 }
 
-/// The shards that are not among these. Fails if two of them would hold the same runs.
+/// Returns the missing shards as `K/N`. Fails if two folders would hold the same runs.
 fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, String> {
     let part = |it: &ShardFolder| it.info.shard.map_or((1, 1), |it| (it.index, it.of));
     let of = shards.first().map_or(1, |first| part(first).1);
@@ -218,7 +221,7 @@ fn missing(shards: &[ShardFolder]) -> Result<Vec<String>, String> {
         .collect())
 }
 
-/// The lines of all shards in the order of the whole sweep.
+/// Returns the results of all shards, in the order of the unsharded sweep.
 fn lines(shards: &[ShardFolder]) -> Result<impl Iterator<Item = Placed>, String> {
     let all = shards.iter().map(|ShardFolder { path, info, .. }| {
         let (roster, lines) = (Roster::of(info), results(path, info)?);
@@ -307,8 +310,10 @@ mod tests {
         );
     }
 
-    fn timeless(path: &Path) -> Summary {
-        let summary = read_summary(path).expect("reads").expect("is there");
+    fn summary_without_timings(path: &Path) -> Summary {
+        let summary = read_summary(path)
+            .expect("the read succeeds")
+            .expect("the summary exists");
         Summary {
             cpu_seconds: 0.0,
             wall_seconds: 0.0,
@@ -319,26 +324,26 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_that_has_lost_results_is_refused() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn shard_with_truncated_results_is_rejected() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let (shard, out) = (place.path().join("shard"), place.path().join("merged"));
         run(&shard, None);
-        let results = fs::read_to_string(shard.join("results.jsonl")).expect("reads");
+        let results = fs::read_to_string(shard.join("results.jsonl")).expect("the read succeeds");
         let first = results
             .split_inclusive('\n')
             .next()
-            .expect("there are some");
-        fs::write(shard.join("results.jsonl"), first).expect("writes");
-        let Err(Error::Input(said)) = merge(&[shard], &out) else {
-            panic!("the failures would be gone");
+            .expect("the file has a line");
+        fs::write(shard.join("results.jsonl"), first).expect("the write succeeds");
+        let Err(Error::Input(message)) = merge(&[shard], &out) else {
+            panic!("merging would drop failures");
         };
-        assert!(said.contains("the results of 1 of its 74 runs"), "{said}");
+        assert!(message.contains("only 1 of its 74 runs"), "{message}");
         assert!(!out.exists());
     }
 
     #[test]
-    fn shards_make_the_whole_byte_for_byte() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn merged_shards_equal_the_unsharded_sweep() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let at = |name: &str| place.path().join(name);
         run(&at("whole"), None);
         let shards: Vec<PathBuf> = (1..=3).map(|index| at(&format!("shard{index}"))).collect();
@@ -355,10 +360,13 @@ mod tests {
             &[shards[2].clone(), shards[0].clone(), shards[1].clone()],
             &at("merged"),
         )
-        .expect("they fit");
-        let summary = timeless(&at("whole"));
-        assert_eq!(summary, timeless(&at("merged")));
-        let repro = summary.failures[0].repro.clone().expect("was written");
+        .expect("the shards merge");
+        let summary = summary_without_timings(&at("whole"));
+        assert_eq!(summary, summary_without_timings(&at("merged")));
+        let repro = summary.failures[0]
+            .repro
+            .clone()
+            .expect("the reproducer was saved");
         for file in ["run.json", "results.jsonl", &repro] {
             assert_eq!(
                 fs::read(at("whole").join(file)).expect(file),
@@ -369,21 +377,24 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_that_was_killed_keeps_its_reproducers() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn killed_shard_keeps_its_reproducers() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let [killed, out] = ["killed", "out"].map(|name| place.path().join(name));
         run(&killed, None);
-        fs::remove_file(killed.join("summary.json")).expect("it is there");
-        let (_, summary) = merge(&[killed], &out).expect("it is whole");
-        let repro = summary.failures[0].repro.as_ref().expect("was written");
+        fs::remove_file(killed.join("summary.json")).expect("the file exists");
+        let (_, summary) = merge(&[killed], &out).expect("the results are complete");
+        let repro = summary.failures[0]
+            .repro
+            .as_ref()
+            .expect("the reproducer was saved");
         assert!(summary.interrupted && out.join(repro).is_file());
     }
 
     #[test]
-    fn of_what_shards_made_smaller_the_first_failures_keep_theirs() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn only_the_first_failures_keep_their_shrunk_reproducers() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let lost = |seed: u64| {
-            let word = "x".repeat(1 + usize::try_from(seed).expect("a small one"));
+            let word = "x".repeat(1 + usize::try_from(seed).expect("the number is small"));
             lost::line(
                 "a",
                 seed,
@@ -405,13 +416,13 @@ mod tests {
                 let made = sweep_into(&path, &info, Behaviour::Pass, known.collect());
                 for failure in &made.summary.failures {
                     let folder = path.join("failures").join(&failure.fingerprint);
-                    fs::write(folder.join(SHRUNK), "smaller").expect("writes");
+                    fs::write(folder.join(SHRUNK), "smaller").expect("the write succeeds");
                 }
                 path
             })
             .collect();
         let out = place.path().join("out");
-        let (_, summary) = merge(&shards, &out).expect("they fit");
+        let (_, summary) = merge(&shards, &out).expect("the shards merge");
         let kept: Vec<bool> = summary
             .failures
             .iter()
@@ -420,18 +431,14 @@ mod tests {
                 folder.join(SHRUNK).exists()
             })
             .collect();
-        assert_eq!(
-            kept.len(),
-            MOST + 1,
-            "the scenario is part of a fingerprint"
-        );
+        assert_eq!(kept.len(), MOST + 1, "each message has its own fingerprint");
         assert_eq!(kept.iter().filter(|kept| **kept).count(), MOST);
         assert!(!kept[MOST]);
     }
 
     #[test]
     fn shards_of_an_edited_scenario_are_refused() {
-        let place = tempfile::tempdir().expect("a folder");
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let shards: Vec<PathBuf> = ["one", "two"].map(|name| place.path().join(name)).into();
         for (path, (index, hash)) in shards.iter().zip([(1, "before"), (2, "after")]) {
             let shard = Some(Shard { index, of: 2 });
@@ -439,16 +446,16 @@ mod tests {
             info.settings.hashes = BTreeMap::from([("a".to_owned(), hash.to_owned())]);
             sweep_into(path, &info, Behaviour::Pass, Vec::new());
         }
-        let refused = merge(&shards, &place.path().join("out")).expect_err("they do not fit");
+        let refused = merge(&shards, &place.path().join("out")).expect_err("the hashes differ");
         assert!(
-            matches!(&refused, Error::Input(message) if message.contains("the scenario a of")),
+            matches!(&refused, Error::Input(message) if message.contains("the scenario a differs")),
             "{refused}"
         );
     }
 
     #[test]
-    fn what_does_not_fit_is_refused() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn incomplete_or_mismatched_shards_are_rejected() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let at = |name: &str| place.path().join(name);
         let refused = |shards: &[&str]| match merge(
             &shards.iter().map(|name| at(name)).collect::<Vec<_>>(),
@@ -463,15 +470,15 @@ mod tests {
         assert!(refused(&["one", "one", "two"]).contains("1/3 is given twice"));
         assert!(refused(&["nowhere"]).contains("run.json"));
         run(&at("three"), Some(Shard { index: 3, of: 3 }));
-        fs::create_dir(at("out")).expect("writes");
-        let held = hold(&at("out")).expect("nobody has it");
+        fs::create_dir(at("out")).expect("the write succeeds");
+        let held = hold(&at("out")).expect("the folder is unlocked");
         let all = refused(&["one", "two", "three"]);
-        assert!(all.contains("another sweep writes there"), "{all}");
+        assert!(all.contains("another sweep is writing"), "{all}");
         drop(held);
         let text = fs::read_to_string(at("two").join("run.json"))
-            .expect("reads")
+            .expect("the read succeeds")
             .replace("\"end\": 40", "\"end\": 41");
-        fs::write(at("two").join("run.json"), text).expect("writes");
-        assert!(refused(&["one", "two"]).contains("not of the same sweep"));
+        fs::write(at("two").join("run.json"), text).expect("the write succeeds");
+        assert!(refused(&["one", "two"]).contains("not from the same sweep"));
     }
 }

@@ -1,28 +1,58 @@
-//! Folders of earlier sweeps, of which only the latest are kept. A folder goes only if Synod named it
-//! itself, there is a `run.json` in it, `latest` does not point to it, and nobody writes in it.
+//! Names result folders by their start time, and deletes the oldest ones.
+//!
+//! A folder is deleted only if it has a generated name, contains a `run.json`, is not the target of
+//! `latest`, and is not locked by a running sweep.
 
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
 
-use crate::calendar::is_run_id;
 use crate::folder::{RUN, hold};
 
-/// Removes the oldest folders of sweeps below this one, so that `keep` are left, and says which. One
-/// that cannot be removed stays.
+/// Returns a name for a new result folder: `YYYYMMDD-HHMMSS-PID`, in UTC. The process id separates
+/// sweeps that start in the same second.
+#[must_use]
+pub fn run_id() -> String {
+    run_id_at(SystemTime::now(), std::process::id())
+}
+
+fn run_id_at(time: SystemTime, process: u32) -> String {
+    // `humantime` panics on a time before 1970.
+    let timestamp = humantime::format_rfc3339_seconds(time.max(UNIX_EPOCH)).to_string();
+    let compact = timestamp.replace(['-', ':', 'Z'], "").replace('T', "-");
+    format!("{compact}-{process}")
+}
+
+/// Whether `name` has the form that [`run_id`] generates.
+#[must_use]
+pub fn is_run_id(name: &str) -> bool {
+    let parts: Vec<&str> = name.split('-').collect();
+    let [date, time, process] = &parts[..] else {
+        return false;
+    };
+    let is_number = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
+    date.len() == 8
+        && time.len() == 6
+        && (1..=10).contains(&process.len())
+        && parts.iter().all(|part| is_number(part))
+}
+
+/// Deletes all but the newest `keep` result folders in `runs`, and returns the deleted paths. A
+/// `keep` of 0 keeps everything. A folder that cannot be deleted is skipped.
 #[must_use]
 pub fn prune(runs: &Path, keep: usize) -> Vec<PathBuf> {
     if keep == 0 {
         return Vec::new();
     }
-    let mut old = named_by_us(runs).unwrap_or_default();
-    // The moment is what a name begins with.
+    let mut old = generated_folders(runs).unwrap_or_default();
+    // Names start with the time, so this sorts oldest first.
     old.sort_unstable();
     let latest = fs::read_link(runs.join("latest")).unwrap_or_default();
     old.truncate(old.len().saturating_sub(keep));
     old.retain(|folder| folder.file_name() != latest.file_name());
     old.retain(|folder| {
-        // Held for as long as it is being removed; where that cannot be, a sweep may write there.
+        // Hold the lock during deletion. Without the lock, a sweep might be writing there.
         let Ok(Some(_held)) = hold(folder) else {
             return false;
         };
@@ -31,8 +61,8 @@ pub fn prune(runs: &Path, keep: usize) -> Vec<PathBuf> {
     old
 }
 
-/// The own path of what was given through the link `latest` of this folder: the link leads elsewhere as
-/// soon as another sweep begins.
+/// If `given` is inside the target of `runs/latest`, returns its path without that link. The link
+/// moves as soon as another sweep starts.
 #[must_use]
 pub fn past_latest(runs: &Path, given: &str) -> Option<String> {
     let latest = runs.join("latest").canonicalize().ok()?;
@@ -42,22 +72,23 @@ pub fn past_latest(runs: &Path, given: &str) -> Option<String> {
     Some(own.display().to_string())
 }
 
-fn named_by_us(runs: &Path) -> io::Result<Vec<PathBuf>> {
+fn generated_folders(runs: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(runs)? {
         let entry = entry?;
-        // A link is no folder of ours, wherever it leads.
-        let is_ours = entry.file_type()?.is_dir()
+        // `file_type` does not follow symbolic links, so links are never deleted.
+        let is_generated = entry.file_type()?.is_dir()
             && entry.file_name().to_str().is_some_and(is_run_id)
             && entry.path().join(RUN).is_file();
-        if is_ours {
+        if is_generated {
             found.push(entry.path());
         }
     }
     Ok(found)
 }
 
-/// What tells that the folder is ours goes last: after a sudden end the rest is removed another time.
+/// Deletes a result folder. `run.json` goes last, so that a later prune finishes an interrupted
+/// deletion.
 fn remove(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
@@ -78,8 +109,8 @@ mod tests {
     use crate::folder::{Folder, link_latest};
     use crate::seeds::Seeds;
 
-    /// Folders of sweeps from the first day of a month on, the last of them the latest.
-    fn swept(runs: &Path, days: u32) -> Vec<PathBuf> {
+    /// Creates one result folder per day, and points `latest` at the last.
+    fn create_sweeps(runs: &Path, days: u32) -> Vec<PathBuf> {
         let info = info(&["a"], Seeds { start: 0, end: 3 }, None, None);
         let path = |day| runs.join(format!("202601{day:02}-120000-{}", 100 - day));
         let all: Vec<PathBuf> = (1..=days).map(path).collect();
@@ -97,37 +128,55 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_go_and_what_is_not_ours_stays() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn only_generated_names_are_run_ids() {
+        let leap_day = UNIX_EPOCH + std::time::Duration::from_secs(11_016 * 86_400 + 3_723);
+        assert_eq!(run_id_at(leap_day, 7), "20000229-010203-7");
+        assert!(is_run_id(&run_id()) && is_run_id("20260102-030405-7"));
+        for other in [
+            "latest",
+            "shrunk",
+            "2026-1-1",
+            "20260102-030405",
+            "20260102-030405-",
+            "20260102-030405-7-kept",
+            "before-030405-7",
+        ] {
+            assert!(!is_run_id(other), "{other}");
+        }
+    }
+
+    #[test]
+    fn prune_deletes_only_the_oldest_generated_folders() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let runs = place.path();
-        let all = swept(runs, 6);
+        let all = create_sweeps(runs, 6);
         assert_eq!(prune(runs, 0), [""; 0].map(PathBuf::from), "all are kept");
         assert_eq!(prune(runs, 6), [""; 0].map(PathBuf::from));
-        // A name of one's own, a folder of somebody else's, and a link.
-        fs::rename(&all[0], runs.join("precious")).expect("it can be renamed");
-        fs::remove_file(all[1].join(RUN)).expect("it is there");
+        // Protected: a renamed folder, a folder without `run.json`, and a symbolic link.
+        fs::rename(&all[0], runs.join("precious")).expect("the rename succeeds");
+        fs::remove_file(all[1].join(RUN)).expect("the file exists");
         let elsewhere = place.path().join("elsewhere");
-        fs::rename(&all[2], &elsewhere).expect("it can be renamed");
-        std::os::unix::fs::symlink(&elsewhere, &all[2]).expect("a link");
+        fs::rename(&all[2], &elsewhere).expect("the rename succeeds");
+        std::os::unix::fs::symlink(&elsewhere, &all[2]).expect("the link is created");
         assert_eq!(prune(runs, 1), [all[3].clone(), all[4].clone()]);
         assert_eq!(left(&all), [1, 2, 5]);
         assert!(runs.join("precious").join(RUN).exists() && elsewhere.join(RUN).exists());
     }
 
     #[test]
-    fn the_latest_stays_whatever_its_name() {
-        let place = tempfile::tempdir().expect("a folder");
-        let all = swept(place.path(), 4);
+    fn target_of_latest_is_never_pruned() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
+        let all = create_sweeps(place.path(), 4);
         link_latest(&all[1]);
         assert_eq!(prune(place.path(), 1), [all[0].clone(), all[2].clone()]);
         assert_eq!(left(&all), [1, 3]);
     }
 
     #[test]
-    fn what_is_given_through_latest_stays_what_it_is() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn path_through_latest_is_resolved() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let runs = place.path();
-        fs::create_dir_all(runs.join("one/failures")).expect("writes");
+        fs::create_dir_all(runs.join("one/failures")).expect("the write succeeds");
         link_latest(&runs.join("one"));
         let own = runs.join("one/failures").display().to_string();
         let given = runs.join("latest/failures").display().to_string();
@@ -136,12 +185,12 @@ mod tests {
     }
 
     #[test]
-    fn what_another_sweep_writes_in_stays() {
-        let place = tempfile::tempdir().expect("a folder");
-        let all = swept(place.path(), 4);
-        let goes_on = Folder::resume(&all[0], std::iter::empty()).expect("it can be gone on with");
+    fn locked_folder_is_not_pruned() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
+        let all = create_sweeps(place.path(), 4);
+        let resumed = Folder::resume(&all[0], std::iter::empty()).expect("resume the sweep");
         assert_eq!(prune(place.path(), 2), [all[1].clone()]);
-        drop(goes_on);
+        drop(resumed);
         assert_eq!(prune(place.path(), 2), [all[0].clone()]);
         assert_eq!(left(&all), [2, 3]);
     }

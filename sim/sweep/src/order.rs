@@ -1,13 +1,13 @@
-//! Puts what comes in any order back into the order of its numbers.
+//! Restores the order of numbered results that arrive out of order.
 
 use std::collections::BTreeMap;
 use std::iter::{self, Peekable};
 
-/// Holds what came too early.
+/// A reorder buffer for items that are numbered from 0.
 pub struct Reorder<'a, T> {
     next: u64,
     early: BTreeMap<u64, T>,
-    /// What was there before, in order. It is looked up when its turn comes.
+    /// The items from before a resume, in order. They are read lazily.
     known: Peekable<Box<dyn Iterator<Item = (u64, T)> + 'a>>,
 }
 
@@ -18,7 +18,7 @@ impl<'a, T: 'a> Default for Reorder<'a, T> {
 }
 
 impl<'a, T> Reorder<'a, T> {
-    /// These, which are in order, need not come any more.
+    /// Creates a buffer that already has the items in `known`, which must be sorted by number.
     pub fn knowing(known: impl Iterator<Item = (u64, T)> + 'a) -> Self {
         let known: Box<dyn Iterator<Item = (u64, T)> + 'a> = Box::new(known);
         Self {
@@ -28,22 +28,22 @@ impl<'a, T> Reorder<'a, T> {
         }
     }
 
-    /// Takes a thing. Each number comes once.
-    pub fn push(&mut self, number: u64, thing: T) {
-        self.early.insert(number, thing);
+    /// Adds an item. Each number may be added only once.
+    pub fn push(&mut self, number: u64, item: T) {
+        self.early.insert(number, item);
     }
 
-    /// The next thing in order, when it is there.
+    /// Returns the next item in order, if it has arrived.
     pub fn pop(&mut self) -> Option<T> {
         let known = self.known.next_if(|(number, _)| *number == self.next);
-        let thing = known
-            .map(|(_, thing)| thing)
+        let item = known
+            .map(|(_, item)| item)
             .or_else(|| self.early.remove(&self.next))?;
         self.next += 1;
-        Some(thing)
+        Some(item)
     }
 
-    /// What never got its turn because something before it is missing, in order.
+    /// Returns the remaining items in order, skipping gaps.
     pub fn into_rest(mut self) -> impl Iterator<Item = T> {
         iter::from_fn(move || {
             let known = self.known.peek().map(|(number, _)| *number);
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_come_out_in_order_and_the_rest_at_the_end() {
+    fn items_are_returned_in_order() {
         let mut order = Reorder::default();
         for number in [2, 0, 5] {
             order.push(number, number);
@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_known_comes_when_it_is_its_turn() {
+    fn known_items_are_interleaved_with_new_items() {
         let mut order = Reorder::knowing([0, 2, 5, 9].into_iter().map(|number| (number, number)));
         assert_eq!((order.pop(), order.pop()), (Some(0), None));
         for number in [1, 7] {

@@ -11,7 +11,7 @@ use std::path::{Component, Path, PathBuf};
 
 use crate::file::staging_path;
 
-/// The most dangling symbolic links that are followed in one path.
+/// The maximum number of dangling symbolic links that are followed in one path.
 const LINKS_MAX: usize = 40;
 
 /// The inputs of a command, and the outputs accepted so far.
@@ -42,7 +42,7 @@ impl OutputGuard {
             return self.file_with_parents(option, path);
         }
         probe_file(path, probe_folder).map_err(|error| {
-            let hint = "name a file that can be written, in a folder that is there";
+            let hint = "name a file that can be written, in an existing folder";
             format!("{option} {}: {error}; {hint}", path.display())
         })?;
         self.claim(option, path)
@@ -211,14 +211,14 @@ mod tests {
 
     #[test]
     fn an_input_is_recognised_under_every_name() {
-        let place = tempfile::tempdir().expect("a folder");
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let at = |name: &str| place.path().join(name);
-        fs::create_dir_all(at("a/b")).expect("writes");
-        fs::write(at("a/in.part"), "input").expect("writes");
-        symlink("a/in.part", at("soft")).expect("links");
-        symlink("a/b", at("deep")).expect("links");
-        symlink("a/in.part", at("staged.part")).expect("links");
-        fs::hard_link(at("a/in.part"), at("hard")).expect("links");
+        fs::create_dir_all(at("a/b")).expect("the write succeeds");
+        fs::write(at("a/in.part"), "input").expect("the write succeeds");
+        symlink("a/in.part", at("soft")).expect("the link is created");
+        symlink("a/b", at("deep")).expect("the link is created");
+        symlink("a/in.part", at("staged.part")).expect("the link is created");
+        fs::hard_link(at("a/in.part"), at("hard")).expect("the link is created");
         let check = |name| OutputGuard::new([at("soft")]).file_with_parents("-o", &at(name));
         for name in [
             "a/in.part",
@@ -236,17 +236,19 @@ mod tests {
         for name in ["in.part", "a/in.part2", "new/deeper/in.part"] {
             assert_eq!(check(name), Ok(()));
         }
-        assert_eq!(fs::read_dir(at("")).expect("reads").count(), 5);
+        assert_eq!(fs::read_dir(at("")).expect("the read succeeds").count(), 5);
     }
 
     #[test]
     fn two_outputs_cannot_share_a_file_that_does_not_exist_yet() {
-        let place = tempfile::tempdir().expect("a folder");
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let at = |name: &str| place.path().join(name);
-        symlink("new", at("dangling")).expect("links");
+        symlink("new", at("dangling")).expect("the link is created");
         let mut guard = OutputGuard::new([]);
         assert_eq!(guard.file("--one", &at("new")), Ok(()));
-        let refused = guard.file("--two", &at("dangling")).expect_err("the same");
+        let refused = guard
+            .file("--two", &at("dangling"))
+            .expect_err("both name one file");
         assert!(refused.starts_with("--two and --one would"), "{refused}");
         for option in ["--one", "--two"] {
             assert_eq!(guard.file(option, Path::new("/dev/null")), Ok(()));
@@ -255,25 +257,27 @@ mod tests {
 
     #[test]
     fn a_file_may_be_in_a_folder_that_the_command_creates() {
-        let place = tempfile::tempdir().expect("a folder");
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let at = |name: &str| place.path().join(name);
         let mut guard = OutputGuard::new([]);
         assert_eq!(guard.folder("-o", &at("a/b"), ["own"]), Ok(()));
         assert_eq!(guard.file("--junit", &at("a/b/x")), Ok(()));
         assert_eq!(guard.file("--junit", &at("a/x")), Ok(()));
         assert!(guard.file("--junit", &at("a/b/c/x")).is_err());
-        let refused = guard.file("--junit", &at("a/b/own")).expect_err("taken");
+        let refused = guard
+            .file("--junit", &at("a/b/own"))
+            .expect_err("the folder already claims the file");
         assert!(refused.contains("would both write"), "{refused}");
     }
 
     #[test]
     fn unusable_paths_are_refused() {
-        let place = tempfile::tempdir().expect("a folder");
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let at = |name: &str| place.path().join(name);
-        fs::write(at("file"), "").expect("writes");
-        fs::create_dir_all(at("folder/taken")).expect("writes");
-        symlink("loop", at("loop")).expect("links");
-        symlink("no/such", at("dangling")).expect("links");
+        fs::write(at("file"), "").expect("the write succeeds");
+        fs::create_dir_all(at("folder/taken")).expect("the write succeeds");
+        symlink("loop", at("loop")).expect("the link is created");
+        symlink("no/such", at("dangling")).expect("the link is created");
         let long = "x".repeat(300);
         for name in [
             "folder", "new/", "no/x", "file/x", "loop", "dangling", &long,

@@ -1,11 +1,10 @@
-//! Keeps workers busy and outlives their deaths.
+//! Distributes jobs to worker processes, and replaces workers that die.
 //!
-//! Each worker has a lane: a thread that hands it a few items at a time, hears its reports, and
-//! watches its time. When a worker dies, a new one begins with the run that was announced: whoever
-//! killed the worker from outside changes nothing. A run that two workers in a row die of, or that
-//! does not end, gets a verdict of its own (`crash`, `out-of-memory`, `hang`), and the next worker
-//! goes on with the rest. Reports come in any order; which worker makes which run never shows in
-//! them.
+//! Each worker has a supervisor thread that sends it a few jobs at a time, reads its reports and
+//! enforces the time limit. If a worker dies, its replacement retries the current job, so killing a
+//! worker from outside does not change the results. A run that hangs, or kills two workers in a
+//! row, is reported as lost (`hang`, `crash` or `out-of-memory`). Reports arrive in any order, and
+//! do not depend on which worker produced them.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -15,6 +14,7 @@ use std::sync::mpsc::{self, Sender};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use synod_core::run::final_verdict::Cause;
 use synod_scenario::plan::length;
 
 use crate::child::{Child, Death, Heard};
@@ -24,47 +24,48 @@ use crate::settings::{Item, Settings, Target};
 use crate::source::Source;
 use crate::worker::Said;
 
-/// Items that a worker is handed at once, and how few it may have left before it gets more.
-const CHUNK: usize = 8;
-const LOW: usize = 4;
+/// The number of jobs that are sent to a worker at once.
+const BATCH_SIZE: usize = 8;
 
-/// Deaths in a row without a run having begun, after which workers are given up.
-const STILLBIRTHS: u32 = 3;
+/// A worker gets another batch when it has fewer jobs left than this.
+const REFILL_BELOW: usize = 4;
 
-/// Where jobs are done.
+/// The pool gives up after this many consecutive workers die without starting a run.
+const MAX_FAILED_STARTS: u32 = 3;
+
+/// The place where jobs are executed.
 pub enum Place<'a> {
-    /// In child processes started like this: the program and its arguments.
+    /// In child processes, started with this program and these arguments.
     Children(PathBuf, Vec<String>),
-    /// In this thread, for debuggers and tests: no death is survived, and nothing watches the
-    /// clock.
+    /// In the calling thread, for debuggers and tests. Crashes and hangs are not handled.
     Here(&'a mut dyn Source),
 }
 
-/// How to work.
+/// The configuration of a worker pool.
 pub struct Pool<'a> {
-    /// What the runs share.
+    /// The settings that all runs share.
     pub settings: &'a Settings,
-    /// How many workers.
+    /// The number of workers.
     pub jobs: usize,
-    /// A run that takes longer than this, in CPU time, does not end.
+    /// The CPU time after which a run of standard length counts as hung.
     pub hang_after: Duration,
-    /// No new items are handed out after this.
+    /// The time after which no new jobs are sent out.
     pub until: Option<Instant>,
-    /// Set by whoever wants it to stop at once.
+    /// Set to stop all work immediately.
     pub halt: &'a AtomicBool,
 }
 
-/// The harness itself failed, and how.
+/// A failure of the harness itself, with a message for the user.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Broken(pub String);
 
 impl Pool<'_> {
-    /// Makes all runs. `next` gives the items, `sink` takes the reports in any order and may end
-    /// the work.
+    /// Executes the jobs that `next` yields. `sink` receives their reports in any order, and can
+    /// stop the pool by returning `Break`.
     ///
     /// # Errors
-    /// When no worker can be started, or an item names no run.
+    /// Fails if workers cannot be started, or if a job names an unknown or invalid scenario.
     pub fn work(
         &self,
         place: &mut Place<'_>,
@@ -72,8 +73,10 @@ impl Pool<'_> {
         sink: &mut dyn FnMut(Report) -> ControlFlow<()>,
     ) -> Result<(), Broken> {
         match place {
-            Place::Here(source) => self.here(*source, next, sink),
-            Place::Children(program, arguments) => self.children(program, arguments, next, sink),
+            Place::Here(source) => self.work_in_process(*source, next, sink),
+            Place::Children(program, arguments) => {
+                self.work_in_children(program, arguments, next, sink)
+            }
         }
     }
 
@@ -81,17 +84,17 @@ impl Pool<'_> {
         length::time(self.hang_after, self.settings.length)
     }
 
-    fn over(&self) -> bool {
+    fn is_draining(&self) -> bool {
         self.halt.load(Ordering::Relaxed) || self.until.is_some_and(|until| Instant::now() >= until)
     }
 
-    fn here(
+    fn work_in_process(
         &self,
         source: &mut dyn Source,
         next: &mut dyn FnMut() -> Option<Item>,
         sink: &mut dyn FnMut(Report) -> ControlFlow<()>,
     ) -> Result<(), Broken> {
-        while !self.over() {
+        while !self.is_draining() {
             let Some(item) = next() else { break };
             let report = execute(source, self.settings, &item, &mut |_| ()).map_err(Broken)?;
             if sink(report).is_break() {
@@ -101,7 +104,7 @@ impl Pool<'_> {
         Ok(())
     }
 
-    fn children(
+    fn work_in_children(
         &self,
         program: &PathBuf,
         arguments: &[String],
@@ -110,25 +113,25 @@ impl Pool<'_> {
     ) -> Result<(), Broken> {
         let next = Mutex::new(next);
         let next = || (next.lock().unwrap_or_else(PoisonError::into_inner))();
-        let enough = AtomicBool::new(false);
+        let stopping = AtomicBool::new(false);
         let (sender, reports) = mpsc::channel();
         let mut result = Ok(());
         std::thread::scope(|scope| {
             for _ in 0..self.jobs.max(1) {
-                let lane = Lane {
+                let supervisor = Supervisor {
                     pool: self,
                     program,
                     arguments,
                     next: &next,
-                    enough: &enough,
+                    stopping: &stopping,
                     sender: sender.clone(),
                 };
-                scope.spawn(move || lane.run());
+                scope.spawn(move || supervisor.run());
             }
             drop(sender);
             for report in reports {
-                let go_on = match report {
-                    Ok(report) if result.is_ok() && !enough.load(Ordering::Relaxed) => {
+                let proceed = match report {
+                    Ok(report) if result.is_ok() && !stopping.load(Ordering::Relaxed) => {
                         sink(report).is_continue()
                     }
                     Ok(_) => false,
@@ -137,8 +140,8 @@ impl Pool<'_> {
                         false
                     }
                 };
-                if !go_on {
-                    enough.store(true, Ordering::Relaxed);
+                if !proceed {
+                    stopping.store(true, Ordering::Relaxed);
                 }
             }
         });
@@ -146,30 +149,30 @@ impl Pool<'_> {
     }
 }
 
-/// One worker's place, and whoever sits there.
-struct Lane<'a> {
+/// Runs one worker process at a time, and restarts it when it dies.
+struct Supervisor<'a> {
     pool: &'a Pool<'a>,
     program: &'a PathBuf,
     arguments: &'a [String],
     next: &'a (dyn Fn() -> Option<Item> + Sync),
-    enough: &'a AtomicBool,
+    stopping: &'a AtomicBool,
     sender: Sender<Result<Report, Broken>>,
 }
 
-/// How the service of a worker ended.
-enum Served {
-    /// Everything is done.
-    All,
-    /// The worker is gone, and had begun a run, or none.
-    Gone { began: bool },
+/// The reason why a supervisor stopped serving a worker.
+enum WorkerExit {
+    /// No jobs are left, or the pool is stopping.
+    Finished,
+    /// The worker died. `began` is whether it had started any run.
+    Died { began: bool },
 }
 
-impl Lane<'_> {
+impl Supervisor<'_> {
     fn run(&self) {
         let mut pending = VecDeque::new();
         let mut suspect = None;
-        let mut stillbirths = 0;
-        while !self.stop() {
+        let mut failed_starts = 0;
+        while !self.should_stop() {
             self.refill(&mut pending);
             if pending.is_empty() {
                 return;
@@ -180,41 +183,41 @@ impl Lane<'_> {
             let child = match Child::start(self.program, self.arguments, settings, after_death) {
                 Ok(child) => child,
                 Err(error) => {
-                    return self.tell(Err(Broken(format!(
-                        "a worker ({}) cannot be started: {error}",
+                    return self.send(Err(Broken(format!(
+                        "cannot start a worker ({}): {error}",
                         self.program.display()
                     ))));
                 }
             };
             match self.serve(child, &mut pending, &mut suspect) {
-                Ok(Served::All) => return,
-                Ok(Served::Gone { began: true }) => stillbirths = 0,
-                Ok(Served::Gone { began: false }) => stillbirths += 1,
-                Err(broken) => return self.tell(Err(broken)),
+                Ok(WorkerExit::Finished) => return,
+                Ok(WorkerExit::Died { began: true }) => failed_starts = 0,
+                Ok(WorkerExit::Died { began: false }) => failed_starts += 1,
+                Err(broken) => return self.send(Err(broken)),
             }
-            if stillbirths == STILLBIRTHS {
-                return self.tell(Err(Broken(format!(
-                    "workers die before they begin a run ({STILLBIRTHS} in a row); try \
+            if failed_starts == MAX_FAILED_STARTS {
+                return self.send(Err(Broken(format!(
+                    "workers exit before they start a run ({MAX_FAILED_STARTS} in a row); try \
                      --in-process to see why"
                 ))));
             }
         }
     }
 
-    fn stop(&self) -> bool {
-        self.pool.halt.load(Ordering::Relaxed) || self.enough.load(Ordering::Relaxed)
+    fn should_stop(&self) -> bool {
+        self.pool.halt.load(Ordering::Relaxed) || self.stopping.load(Ordering::Relaxed)
     }
 
-    fn tell(&self, report: Result<Report, Broken>) {
-        // Nobody listens only when the pool is already going down.
+    fn send(&self, report: Result<Report, Broken>) {
+        // The receiver is gone only if the pool is already shutting down.
         let _ = self.sender.send(report);
     }
 
-    /// Tops the queue up and says how many items are new.
+    /// Adds a batch to `pending` if it is nearly empty, and returns the number of jobs added.
     fn refill(&self, pending: &mut VecDeque<Item>) -> usize {
         let before = pending.len();
-        if before < LOW && !self.pool.over() {
-            while pending.len() < before + CHUNK {
+        if before < REFILL_BELOW && !self.pool.is_draining() {
+            while pending.len() < before + BATCH_SIZE {
                 let Some(item) = (self.next)() else { break };
                 pending.push_back(item);
             }
@@ -222,29 +225,29 @@ impl Lane<'_> {
         pending.len() - before
     }
 
-    /// Serves one worker until everything is done or the worker is gone. `suspect` is the item that
-    /// the worker before died of.
+    /// Feeds one worker until no jobs are left or it dies. `suspect` is the number of the job
+    /// during which the previous worker died.
     fn serve(
         &self,
         mut child: Child,
         pending: &mut VecDeque<Item>,
         suspect: &mut Option<u64>,
-    ) -> Result<Served, Broken> {
-        let mut handed = 0;
+    ) -> Result<WorkerExit, Broken> {
+        let mut sent = 0;
         let mut began = false;
         let mut started: Option<(u64, String)> = None;
         loop {
-            if self.stop() {
+            if self.should_stop() {
                 child.kill();
-                return Ok(Served::All);
+                return Ok(WorkerExit::Finished);
             }
             self.refill(pending);
             let Some(next) = pending.front().map(|item| item.number) else {
                 child.finish();
-                return Ok(Served::All);
+                return Ok(WorkerExit::Finished);
             };
-            child.hand(pending.iter().skip(handed));
-            handed = pending.len();
+            child.hand(pending.iter().skip(sent));
+            sent = pending.len();
             match child.hear() {
                 Heard::Said(Said::Start { seed, scenario, .. }) => {
                     (began, started) = (true, Some((seed, scenario)));
@@ -253,10 +256,10 @@ impl Lane<'_> {
                 Heard::Said(Said::Done(report)) => {
                     if next == report.number {
                         pending.pop_front();
-                        handed -= 1;
+                        sent -= 1;
                         started = None;
                         child.begins();
-                        self.tell(Ok(*report));
+                        self.send(Ok(*report));
                     }
                 }
                 Heard::Said(Said::Fail(reason)) => {
@@ -265,27 +268,32 @@ impl Lane<'_> {
                 }
                 Heard::Gone => {
                     let death = child.last_words();
-                    let is_certain = death.check == synod_check::verdict::HANG;
+                    let is_certain = Cause::from_check_name(death.check) == Some(Cause::Hang);
                     if started.is_some() && *suspect != Some(next) && !is_certain {
                         *suspect = Some(next);
                     } else {
-                        self.bury(started, pending, death);
+                        self.report_lost(started, pending, death);
                     }
-                    return Ok(Served::Gone { began });
+                    return Ok(WorkerExit::Died { began });
                 }
                 Heard::Nothing => {
                     if let Some(death) = child.overdue(self.pool.hang_after()) {
                         child.kill();
-                        self.bury(started, pending, death);
-                        return Ok(Served::Gone { began });
+                        self.report_lost(started, pending, death);
+                        return Ok(WorkerExit::Died { began });
                     }
                 }
             }
         }
     }
 
-    /// Gives the run that a worker died of its verdict.
-    fn bury(&self, started: Option<(u64, String)>, pending: &mut VecDeque<Item>, death: Death) {
+    /// Reports the run that the worker had started as lost, and removes its job from `pending`.
+    fn report_lost(
+        &self,
+        started: Option<(u64, String)>,
+        pending: &mut VecDeque<Item>,
+        death: Death,
+    ) {
         let Some((announced, scenario)) = started else {
             return;
         };
@@ -296,7 +304,7 @@ impl Lane<'_> {
             Target::Mix(seed) | Target::Scenario(_, seed) => seed,
             Target::Repro(_) => announced,
         };
-        self.tell(Ok(Report::new(
+        self.send(Ok(Report::new(
             item.number,
             lost::line(&scenario, seed, death.check, death.words),
         )));
@@ -309,8 +317,8 @@ mod tests {
     use crate::settings::Keep;
     use crate::worker::MARK;
 
-    /// A worker in a few lines of shell: it speaks the protocol, and does what `case` says about a
-    /// number.
+    /// Returns a shell script that speaks the worker protocol. `case` holds extra `case` arms on
+    /// the job number.
     fn shell(case: &str) -> Place<'static> {
         let record = concat!(
             r#"{"scenario":"s","seed":'$n',"verdict":"pass","digest":"d","events":1,"#,
@@ -325,7 +333,7 @@ mod tests {
         Place::Children("/bin/sh".into(), vec!["-c".to_owned(), script])
     }
 
-    /// An item's number, and the check and message of a run that did not come to an end.
+    /// A job's number, and the check and message if its run was lost.
     type Ended = (u64, Option<String>, Option<String>);
 
     fn work(
@@ -362,9 +370,10 @@ mod tests {
     }
 
     #[test]
-    fn every_item_is_done_once_by_any_number_of_workers() {
+    fn every_job_runs_once_with_any_number_of_workers() {
         for jobs in [1, 3] {
-            let reports = work(shell(""), jobs, 50, Duration::from_secs(10)).expect("it works");
+            let reports = work(shell(""), jobs, 50, Duration::from_secs(10))
+                .expect("the harness does not fail");
             assert_eq!(
                 reports,
                 (0..50)
@@ -375,15 +384,15 @@ mod tests {
     }
 
     #[test]
-    fn a_worker_that_is_killed_from_outside_loses_nothing() {
+    fn killing_a_worker_from_outside_loses_no_run() {
         for jobs in [1, 2] {
-            let folder = tempfile::tempdir().expect("a folder");
+            let folder = tempfile::tempdir().expect("a temporary folder is available");
             let dies_once = format!(
                 "7|12) if mkdir {}/$n 2>/dev/null; then kill -9 $$; fi;;",
                 folder.path().display()
             );
-            let reports =
-                work(shell(&dies_once), jobs, 20, Duration::from_secs(10)).expect("it works");
+            let reports = work(shell(&dies_once), jobs, 20, Duration::from_secs(10))
+                .expect("the harness does not fail");
             assert_eq!(
                 reports,
                 (0..20)
@@ -395,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_death_costs_one_run_and_names_it() {
+    fn repeated_crash_loses_only_its_own_run() {
         let reports = work(
             shell(
                 "5) test -z $SYNOD_WORKER_AFTER_A_DEATH || echo 'synod-worker step of r2, at #7' >&2; \
@@ -405,7 +414,7 @@ mod tests {
             20,
             Duration::from_secs(10),
         )
-        .expect("it works");
+        .expect("the harness does not fail");
         assert_eq!(reports.len(), 20);
         let broken: Vec<_> = reports
             .into_iter()
@@ -434,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_an_end_is_ended() {
+    fn hung_run_is_killed_and_reported() {
         for endless in ["while :; do :; done", "exec sleep 60"] {
             let reports = work(
                 shell(&format!("3) {endless};;")),
@@ -442,7 +451,7 @@ mod tests {
                 6,
                 Duration::from_millis(200),
             )
-            .expect("it works");
+            .expect("the harness does not fail");
             let broken: Vec<_> = reports.iter().filter(|report| report.1.is_some()).collect();
             assert_eq!((reports.len(), broken.len()), (6, 1));
             assert_eq!((broken[0].0, broken[0].1.as_deref()), (3, Some("hang")));
@@ -451,9 +460,10 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[test]
-    fn a_busy_machine_is_no_hang() {
+    fn waiting_without_using_cpu_is_not_a_hang() {
         let slow = shell("3) sleep 0.6;;");
-        let reports = work(slow, 1, 6, Duration::from_millis(200)).expect("it works");
+        let reports =
+            work(slow, 1, 6, Duration::from_millis(200)).expect("the harness does not fail");
         assert!(
             reports.iter().all(|report| report.1.is_none()),
             "{reports:?}"
@@ -461,16 +471,16 @@ mod tests {
     }
 
     #[test]
-    fn workers_that_cannot_work_are_given_up() {
-        let stillborn = work(
+    fn pool_fails_if_workers_cannot_start() {
+        let exits_at_once = work(
             Place::Children("/bin/sh".into(), vec!["-c".to_owned(), "exit 1".to_owned()]),
             2,
             6,
             Duration::from_secs(10),
         );
         assert!(
-            stillborn
-                .expect_err("nothing works")
+            exits_at_once
+                .expect_err("no worker starts")
                 .0
                 .contains("3 in a row")
         );
@@ -482,14 +492,14 @@ mod tests {
         );
         assert!(
             absent
-                .expect_err("nothing works")
+                .expect_err("no worker starts")
                 .0
                 .contains("/nowhere/synod")
         );
     }
 
     #[test]
-    fn a_longer_run_has_longer_to_come_to_its_end() {
+    fn time_limit_scales_with_run_length() {
         let halt = AtomicBool::new(false);
         let hang_after = |length| {
             let pool = Pool {
@@ -508,7 +518,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sink_that_has_enough_ends_the_work() {
+    fn sink_can_stop_the_pool() {
         let settings = Settings::default();
         let halt = AtomicBool::new(false);
         let pool = Pool {

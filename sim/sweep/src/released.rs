@@ -1,6 +1,7 @@
 //! This crate's items under the paths that they had in `synod_sim` 0.1.0.
 //!
-//! Released programs use these paths, so an entry is never removed. A renamed item is listed with `as`.
+//! Released programs use these paths, so an entry is never removed. A renamed item is listed with
+//! `as`.
 
 pub mod build {
     pub use crate::build::{VERSION, identity};
@@ -87,7 +88,9 @@ pub mod sweep {
         }
     }
     pub mod calendar {
-        pub use crate::calendar::{date, days, is_run_id, run_id};
+        pub use crate::known::today as date;
+        pub use crate::old::{is_run_id, run_id};
+        pub use crate::seeds::days_since_epoch as days;
     }
     pub mod child {
         pub use crate::child::{Child, Death, Heard, KEEPS_MEMORY};
@@ -165,9 +168,10 @@ pub mod sweep {
     }
     pub mod source {
         pub use crate::source::{
-            Origin, Planned, Selection, Source, demand, expected, finds_its_aim, leave_out,
-            out_of_reach, planned,
+            Origin, Planned, Selection, Source, demand, finds_its_aim, leave_out, out_of_reach,
+            planned,
         };
+        pub use synod_core::run::final_verdict::required_failure as expected;
     }
     pub mod trials {
         pub use crate::trials::{Detection, Trials, fails, is_without};

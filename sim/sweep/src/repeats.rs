@@ -1,76 +1,81 @@
-//! The first run of each failure is made again, keeping everything: its reproducer, history and
-//! tale. That is done as soon as the failure is known, in turn with the sweep's own runs, so that a
-//! sudden end of the sweep loses none of those that were found before.
+//! Re-runs the first run of each distinct failure to record its reproducer, history and event log.
+//!
+//! A re-run is queued as soon as the failure is seen, ahead of the sweep's remaining runs, so that
+//! a sweep that is killed keeps the artifacts of the failures found so far.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Mutex, PoisonError};
 
+use synod_core::run::final_verdict::Cause;
 use synod_reports::record::Verdict;
 use synod_reports::summary::Failure;
-use synod_reports::tally::{EXPECTED_FAILURE, Tally};
+use synod_reports::tally::Tally;
 
 use crate::folder::{Folder, repro_path};
 use crate::job::Report;
 use crate::roster::Roster;
 use crate::settings::{Item, Keep};
 
-/// Repeats that are to be made, shared with those who make them.
+/// The queue of pending re-runs, shared with the pool's threads.
 pub type Waiting = Mutex<VecDeque<Item>>;
 
-/// The number of the first failure's repeat. No sweep has so many runs of its own.
-const FIRST: u64 = 1 << 63;
+/// The job number of the first re-run, which is above the number of any ordinary run.
+const FIRST_JOB_NUMBER: u64 = 1 << 63;
 
-/// The next repeat, if there is one.
+/// Takes the next pending re-run from the queue.
 pub fn next(waiting: &Waiting) -> Option<Item> {
     let mut waiting = waiting.lock().unwrap_or_else(PoisonError::into_inner);
     waiting.pop_front()
 }
 
-/// Which repeats were asked for, and what came of them.
+/// Tracks the requested re-runs and their results.
 pub struct Repeats<'a> {
     roster: Roster<'a>,
     waiting: &'a Waiting,
-    /// The runs that were asked for, by the numbers of their repeats.
-    asked: Vec<Failure>,
-    /// By their place among the tally's failures, the number of the latest repeat of each: a run that counts takes the
-    /// place of a known one.
+    /// The failure of each requested re-run, indexed by re-run number.
+    requested: Vec<Failure>,
+    /// The latest re-run number for each of the tally's failures. A failure is re-run again if an
+    /// unexcused run replaces a run that `--known` excuses as its representative.
     latest: Vec<usize>,
-    /// The repeats that came.
-    taken: BTreeSet<usize>,
-    /// Those that came to no end while everything was kept: they are repeated as plans alone.
-    endless: BTreeSet<usize>,
-    /// The reproducers' paths, by fingerprint.
+    /// The re-runs that have finished.
+    finished: BTreeSet<usize>,
+    /// The re-runs that hung or crashed while recording. Their retry only writes the plan.
+    lost_while_recording: BTreeSet<usize>,
+    /// The path of each saved reproducer, by fingerprint.
     pub repros: BTreeMap<String, String>,
-    /// The failures whose run came out otherwise in anything.
+    /// The failures whose re-run gave a different record.
     pub otherwise: Vec<Failure>,
 }
 
 impl<'a> Repeats<'a> {
-    /// None yet.
+    /// Creates a tracker that queues its re-runs in `waiting`.
     #[must_use]
     pub const fn new(roster: Roster<'a>, waiting: &'a Waiting) -> Self {
         Self {
             roster,
             waiting,
-            asked: Vec::new(),
+            requested: Vec::new(),
             latest: Vec::new(),
-            taken: BTreeSet::new(),
-            endless: BTreeSet::new(),
+            finished: BTreeSet::new(),
+            lost_while_recording: BTreeSet::new(),
             repros: BTreeMap::new(),
             otherwise: Vec::new(),
         }
     }
 
-    /// Asks for the failures that are new, or that another run stands for.
+    /// Queues a re-run for each failure that is new or has a new representative run.
     pub fn ask(&mut self, tally: &Tally) {
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         for (place, failure) in tally.failures().iter().enumerate() {
-            let before = self.latest.get(place).map(|number| &self.asked[*number]);
+            let before = self
+                .latest
+                .get(place)
+                .map(|number| &self.requested[*number]);
             if before.is_some_and(|it| it.seed == failure.seed && it.scenario == failure.scenario) {
                 continue;
             }
-            let number = self.asked.len();
-            self.asked.push(failure.clone());
+            let number = self.requested.len();
+            self.requested.push(failure.clone());
             self.latest.resize(self.latest.len().max(place + 1), 0);
             self.latest[place] = number;
             self.repros.remove(&failure.fingerprint);
@@ -78,24 +83,26 @@ impl<'a> Repeats<'a> {
         }
     }
 
-    /// Asks for those that did not come. Whether there are any.
+    /// Refills the queue with all unfinished re-runs, and returns whether there are any.
     pub fn ask_again(&mut self, tally: &Tally) -> bool {
         self.ask(tally);
         let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
-        let missing = self.latest.iter().filter(|it| !self.taken.contains(it));
+        let missing = self.latest.iter().filter(|it| !self.finished.contains(it));
         *waiting = missing.filter_map(|number| self.item(*number)).collect();
         !waiting.is_empty()
     }
 
-    /// The repeat of this number.
+    /// Returns the job for a re-run, or `None` if there is no failing run to record.
     fn item(&self, number: usize) -> Option<Item> {
-        let failure = &self.asked[number];
-        (failure.check != EXPECTED_FAILURE).then(|| Item {
-            number: FIRST + number as u64,
+        let failure = &self.requested[number];
+        let cause = Cause::from_check_name(&failure.check);
+        (cause != Some(Cause::MissingFailure)).then(|| Item {
+            number: FIRST_JOB_NUMBER + number as u64,
             target: self.roster.repeat(&failure.scenario, failure.seed),
-            // What killed a worker would kill the next one, and what does not end would not end
-            // again.
-            keep: if failure.class == Verdict::Lost.name() || self.endless.contains(&number) {
+            // A run that hung or killed its worker would do so again.
+            keep: if failure.class == Verdict::Lost.name()
+                || self.lost_while_recording.contains(&number)
+            {
                 Keep::Plan(failure.check.clone())
             } else {
                 Keep::Everything
@@ -103,29 +110,32 @@ impl<'a> Repeats<'a> {
         })
     }
 
-    /// Whether a report is a repeat's.
+    /// Whether `report` belongs to a re-run.
     #[must_use]
     pub const fn is_one(report: &Report) -> bool {
-        report.number >= FIRST
+        report.number >= FIRST_JOB_NUMBER
     }
 
-    /// Takes a repeat, and writes down what is kept of it. What is recorded takes more time and memory:
-    /// one that came to no end leaves no reproducer, and is asked for again.
+    /// Saves the artifacts of a finished re-run.
+    ///
+    /// Recording needs more time and memory, so a re-run may be lost although the first run was
+    /// not. [`Self::ask_again`] then requests only its plan.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the artifacts cannot be written.
     pub fn take(&mut self, tally: &Tally, folder: &Folder, report: &Report) -> std::io::Result<()> {
-        let number = usize::try_from(report.number - FIRST).expect("it is one of ours");
+        let number =
+            usize::try_from(report.number - FIRST_JOB_NUMBER).expect("a re-run number is an index");
         let Some(place) = self.latest.iter().position(|latest| *latest == number) else {
             return Ok(());
         };
         let failure = &tally.failures()[place];
-        if report.repro.is_none() && self.endless.insert(number) {
+        if report.repro.is_none() && self.lost_while_recording.insert(number) {
             return Ok(());
         }
-        self.taken.insert(number);
+        self.finished.insert(number);
         let first = tally.first_runs().get(&failure.fingerprint);
-        // Of a plan alone nothing is known.
+        // Lost runs and plan-only jobs have no record to compare.
         let comparable = report.line.record.verdict != Verdict::Lost
             && ![Verdict::Nondeterministic, Verdict::Lost]
                 .map(Verdict::name)
@@ -153,10 +163,10 @@ mod tests {
     use crate::seeds::Seeds;
 
     #[test]
-    fn of_a_run_that_dies_of_being_recorded_the_plan_is_kept() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn plan_is_saved_if_recording_kills_the_worker() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
-        let folder = Folder::create(place.path(), &info).expect("writes");
+        let folder = Folder::create(place.path(), &info).expect("the write succeeds");
         let mut tally = Tally::new();
         tally.add(&ResultLine::new(RunRecord {
             check: Some("agreement".to_owned()),
@@ -164,17 +174,25 @@ mod tests {
         }));
         let waiting = Waiting::default();
         let mut repeats = Repeats::new(Roster::of(&info), &waiting);
-        let asked = || next(&waiting).expect("it is asked for").keep;
+        let asked = || next(&waiting).expect("a re-run is queued").keep;
         repeats.ask(&tally);
         assert_eq!(asked(), Keep::Everything);
         let died = lost::line("a", 0, synod_check::verdict::OUT_OF_MEMORY, String::new());
-        let mut report = Report::new(FIRST, died);
-        repeats.take(&tally, &folder, &report).expect("writes");
+        let mut report = Report::new(FIRST_JOB_NUMBER, died);
+        repeats
+            .take(&tally, &folder, &report)
+            .expect("the write succeeds");
         assert!(repeats.repros.is_empty() && repeats.ask_again(&tally));
         assert_eq!(asked(), Keep::Plan("agreement".to_owned()));
         report.repro = Some("format = 1\n".to_owned());
-        repeats.take(&tally, &folder, &report).expect("writes");
-        let repro = repeats.repros.values().next().expect("it has one");
+        repeats
+            .take(&tally, &folder, &report)
+            .expect("the write succeeds");
+        let repro = repeats
+            .repros
+            .values()
+            .next()
+            .expect("the reproducer was saved");
         assert!(place.path().join(repro).is_file());
         assert!(!repeats.ask_again(&tally));
     }

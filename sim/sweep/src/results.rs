@@ -1,5 +1,4 @@
-//! The results of a sweep read back, line by line in the order of its runs: they need not fit into
-//! memory.
+//! Streams a sweep's results from its folder in run order. They need not fit in memory.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -11,15 +10,15 @@ use synod_reports::line::ResultLine;
 use crate::folder::{BESIDE, RESULTS, RunInfo};
 use crate::roster::Roster;
 
-/// A line behind the place of its run, or what is wrong with it.
+/// A result line with its run's index, or an error message.
 pub type Placed = Result<(u64, ResultLine), String>;
 
-/// The results in a sweep's folder, those that a resumed sweep left beside the old ones too. A last line
-/// that was cut short by a sudden end is left out.
+/// Returns the results in a folder, including those that a resumed sweep wrote to [`BESIDE`]. A
+/// truncated last line, left by a killed sweep, is ignored.
 ///
 /// # Errors
-/// When they cannot be read. A line that is none of this sweep's, or out of its order, is an error when
-/// its turn comes.
+/// Fails if a file cannot be opened. The iterator yields an error for a line that is invalid, out
+/// of order or not from this sweep.
 pub fn results<'a>(path: &Path, info: &'a RunInfo) -> Result<Joined<Lines<'a>>, String> {
     let beside = Some(path.join(BESIDE)).filter(|file| file.exists());
     let files = [path.join(RESULTS)].into_iter().chain(beside);
@@ -27,11 +26,11 @@ pub fn results<'a>(path: &Path, info: &'a RunInfo) -> Result<Joined<Lines<'a>>, 
     files.collect::<Result<_, _>>().map(Joined::of)
 }
 
-/// Several results as one. Of a run that is in more than one of them, the last one's line counts.
+/// Merges ordered streams of results. If several streams contain a run, the last stream wins.
 pub struct Joined<I: Iterator<Item = Placed>>(Vec<Peekable<I>>);
 
 impl<I: Iterator<Item = Placed>> Joined<I> {
-    /// Joins these, each of which is in order.
+    /// Merges `all`. Each stream must be sorted by run index.
     #[must_use]
     pub fn of(all: Vec<I>) -> Self {
         Self(all.into_iter().map(Iterator::peekable).collect())
@@ -42,7 +41,7 @@ impl<I: Iterator<Item = Placed>> Iterator for Joined<I> {
     type Item = Placed;
 
     fn next(&mut self) -> Option<Placed> {
-        // An error has no place, and comes before all that have one.
+        // An error has the index `None`, which sorts first.
         let place = |next: &Placed| next.as_ref().ok().map(|(place, _)| *place);
         let all = self.0.iter_mut();
         let least = all.filter_map(|one| one.peek().map(place)).min()?;
@@ -52,14 +51,14 @@ impl<I: Iterator<Item = Placed>> Iterator for Joined<I> {
     }
 }
 
-/// The lines of a file.
+/// An iterator over the lines of one results file.
 pub struct Lines<'a> {
     roster: Roster<'a>,
     path: PathBuf,
     file: BufReader<File>,
-    /// Lines so far.
+    /// The number of lines read so far.
     number: usize,
-    /// The places so far are below this.
+    /// The lowest run index that the next line may have.
     next: u64,
 }
 
@@ -77,7 +76,7 @@ impl<'a> Lines<'a> {
         }
     }
 
-    /// The next line; none at the end.
+    /// Reads the next line, or returns `None` at the end of the file.
     fn read(&mut self) -> Result<Option<(u64, ResultLine)>, String> {
         let mut text = String::new();
         let length = self.file.read_line(&mut text);
@@ -95,7 +94,7 @@ impl<'a> Lines<'a> {
             ));
         };
         if place < self.next {
-            return Err(format!("seed {seed} of {scenario} is out of its order"));
+            return Err(format!("seed {seed} of {scenario} is out of order"));
         }
         self.next = place + 1;
         Ok(Some((place, line)))
@@ -125,12 +124,12 @@ mod tests {
         lost::line(name, seed, synod_check::verdict::CRASH, String::new())
     }
 
-    /// What is read of these files.
+    /// Reads a folder with `old` in `results.jsonl` and `new` in the file of a resumed sweep.
     fn read(old: &str, new: Option<&str>) -> Result<Vec<ResultLine>, String> {
-        let folder = tempfile::tempdir().expect("a folder");
-        fs::write(folder.path().join(RESULTS), old).expect("writes");
+        let folder = tempfile::tempdir().expect("a temporary folder is available");
+        fs::write(folder.path().join(RESULTS), old).expect("the write succeeds");
         if let Some(new) = new {
-            fs::write(folder.path().join(BESIDE), new).expect("writes");
+            fs::write(folder.path().join(BESIDE), new).expect("the write succeeds");
         }
         let info = info(&["a", "b"], Seeds { start: 5, end: 12 }, None, None);
         results(folder.path(), &info)?
@@ -143,24 +142,24 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_is_written_twice_is_one() {
+    fn run_in_both_files_is_returned_once() {
         let all = [line("a", 5), line("b", 5), line("a", 9)];
-        // What an interrupted sweep had, and what was written again when it went on.
+        // The resumed sweep has copied the first result of the interrupted sweep.
         let old = text(&[all[0].clone(), all[2].clone()]);
         assert_eq!(read(&old, Some(&text(&all[..2]))), Ok(all.to_vec()));
     }
 
     #[test]
-    fn a_cut_last_line_is_left_out_and_a_bad_one_is_an_error() {
+    fn truncated_last_line_is_ignored_but_invalid_line_is_an_error() {
         let good = text(&[line("a", 6)]);
         let cut = format!("{good}{}", &good[..20]);
         assert_eq!(read(&cut, None), Ok(vec![line("a", 6)]));
         for (bad, why) in [
             ("nonsense\n".to_owned(), "expected"),
-            (text(&[line("a", 5)]), "seed 5 of a is out of its order"),
+            (text(&[line("a", 5)]), "seed 5 of a is out of order"),
             (text(&[line("a", 12)]), "seed 12 of a is not a run"),
         ] {
-            let error = read(&format!("{good}{bad}{good}"), None).expect_err("a bad line");
+            let error = read(&format!("{good}{bad}{good}"), None).expect_err("the line is invalid");
             assert!(error.contains("results.jsonl:2: "), "{error}");
             assert!(error.contains(why), "{error}");
         }

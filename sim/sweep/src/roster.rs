@@ -1,62 +1,65 @@
-//! The runs of a sweep, numbered: each reproducer once, then every seed in every scenario, or in
-//! the one that the mix draws. A shard has every so-many-th.
+//! Numbers the runs of a sweep.
+//!
+//! The reproducers come first. Then each seed runs in every named scenario, or in the one scenario
+//! that the default suite assigns to it. Shard `K/N` takes every `N`th run.
 
 use synod_reports::line::ResultLine;
 
 use crate::folder::RunInfo;
 use crate::settings::Target;
 
-/// The runs of a sweep or of its shard. Places count from 0 without gaps.
+/// Maps between the runs of a sweep or shard and their indexes, which count from 0 without gaps.
 #[derive(Clone, Copy, Debug)]
 pub struct Roster<'a> {
     info: &'a RunInfo,
 }
 
 impl<'a> Roster<'a> {
-    /// The runs of this sweep.
+    /// Returns the index of the sweep that `info` describes.
     #[must_use]
     pub const fn of(info: &'a RunInfo) -> Self {
         Self { info }
     }
 
-    /// How many runs.
+    /// Returns the number of runs.
     #[must_use]
     pub fn size(self) -> u64 {
         let seeds = self.info.seeds.end - self.info.seeds.start;
         let all = seeds
-            .saturating_mul(self.runs_a_seed())
+            .saturating_mul(self.runs_per_seed())
             .saturating_add(self.info.once.len() as u64);
         self.info.shard.map_or(all, |shard| {
             all.saturating_sub(shard.index - 1).div_ceil(shard.of)
         })
     }
 
-    /// The place in the whole sweep of the run at this place.
+    /// Converts an index within the shard to an index within the whole sweep.
     #[must_use]
     pub fn number(self, place: u64) -> u64 {
         let shard = self.info.shard;
         shard.map_or(place, |shard| place * shard.of + shard.index - 1)
     }
 
-    /// The run at this place, which is below the size.
+    /// Returns the run at index `place`, which must be below [`Self::size`].
     #[must_use]
     pub fn target(self, place: u64) -> Target {
         let number = self.number(place);
         let Some(number) = number.checked_sub(self.info.once.len() as u64) else {
-            let (name, seed) =
-                &self.info.once[usize::try_from(number).expect("below the number of reproducers")];
+            let (name, seed) = &self.info.once
+                [usize::try_from(number).expect("the index is below the number of reproducers")];
             return Target::Scenario(name.clone(), *seed);
         };
-        let seed = self.info.seeds.start + number / self.runs_a_seed();
-        if self.is_mix() {
+        let seed = self.info.seeds.start + number / self.runs_per_seed();
+        if self.is_default_suite() {
             return Target::Mix(seed);
         }
-        let scenario =
-            usize::try_from(number % self.runs_a_seed()).expect("below the number of scenarios");
+        let scenario = usize::try_from(number % self.runs_per_seed())
+            .expect("the index is below the number of scenarios");
         Target::Scenario(self.info.scenarios[scenario].clone(), seed)
     }
 
-    /// The place of a line; none when it is not one of these runs.
+    /// Returns the index of the run that produced `line`, or `None` if the run is not in this sweep
+    /// or shard.
     #[must_use]
     pub fn place(self, line: &ResultLine) -> Option<u64> {
         let (scenario, seed) = (&line.record.scenario, line.record.seed);
@@ -71,7 +74,7 @@ impl<'a> Roster<'a> {
                 let seed = seed
                     .checked_sub(self.info.seeds.start)
                     .filter(|_| seed < self.info.seeds.end)?;
-                let scenario = if self.is_mix() {
+                let scenario = if self.is_default_suite() {
                     0
                 } else {
                     self.info
@@ -79,7 +82,7 @@ impl<'a> Roster<'a> {
                         .iter()
                         .position(|name| name == scenario)? as u64
                 };
-                seed.checked_mul(self.runs_a_seed())?
+                seed.checked_mul(self.runs_per_seed())?
                     .checked_add(scenario)?
                     .checked_add(self.info.once.len() as u64)?
             }
@@ -90,22 +93,22 @@ impl<'a> Roster<'a> {
         }
     }
 
-    /// A run that was made, to be made again.
+    /// Returns the target that repeats a finished run.
     #[must_use]
     pub fn repeat(self, scenario: &str, seed: u64) -> Target {
-        if self.is_mix() {
+        if self.is_default_suite() {
             Target::Mix(seed)
         } else {
             Target::Scenario(scenario.to_owned(), seed)
         }
     }
 
-    const fn is_mix(self) -> bool {
+    const fn is_default_suite(self) -> bool {
         self.info.settings.scenarios.is_empty()
     }
 
-    const fn runs_a_seed(self) -> u64 {
-        if self.is_mix() {
+    const fn runs_per_seed(self) -> u64 {
+        if self.is_default_suite() {
             1
         } else {
             self.info.scenarios.len() as u64
@@ -150,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn places_and_runs_fit_each_other() {
+    fn indexes_and_runs_round_trip() {
         let reproducers = [("r", 900), ("s", 6)];
         for (names, once, size) in [
             (&[][..], 0, 7),
@@ -178,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn strangers_have_no_place() {
+    fn run_outside_the_sweep_has_no_index() {
         let info = info(&["a"], &[("r", 900)], None);
         for (scenario, seed) in [("a", 4), ("a", 12), ("b", 5), ("r", 901)] {
             assert_eq!(

@@ -1,30 +1,31 @@
-//! Which seeds are swept, and which of the runs a shard makes.
+//! Seed ranges and shards, and the parsing of `--seeds` and `--shard`.
 
 use std::str::FromStr;
+use std::time::UNIX_EPOCH;
 
 use serde::{Deserialize, Serialize};
 
-/// Seeds `start..end`.
+/// The half-open seed range `start..end`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Seeds {
-    /// The first.
+    /// The first seed.
     pub start: u64,
-    /// The one after the last.
+    /// One past the last seed.
     pub end: u64,
 }
 
-/// What `--seeds` says: a range, or so many from a random place.
+/// The value of `--seeds`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SeedsArgument {
-    /// `A..B`.
+    /// `A..B`: a fixed range.
     Range(Seeds),
-    /// `random:N`.
+    /// `random:N`: `N` consecutive seeds from a random start.
     Random(u64),
 }
 
 impl SeedsArgument {
-    /// The seeds. `entropy` places a random range, far below the end of the numbers so that the
-    /// range has its length.
+    /// Returns the range. A random range starts at the top 48 bits of `entropy`, which leaves room
+    /// for its length.
     #[must_use]
     pub const fn resolve(self, entropy: u64) -> Seeds {
         match self {
@@ -44,23 +45,27 @@ impl FromStr for SeedsArgument {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let shape = "say a range like 0..2000 (the end is not included), or random:2000";
+        let shape = "use a range such as 0..2000 (the end is excluded), or random:2000";
         if let Some(count) = text.strip_prefix("random:") {
             return number(count)
                 .filter(|count| *count > 0)
                 .map(Self::Random)
-                .ok_or_else(|| format!("`{count}` is no number of seeds from 1 on: {shape}"));
+                .ok_or_else(|| format!("`{count}` is not a positive number of seeds: {shape}"));
         }
         let (start, end) = text.split_once("..").ok_or_else(|| {
             match number(text).and_then(|one| one.checked_add(1)) {
                 Some(next) => {
                     let one = text.trim();
-                    format!("that is one seed: say {one}..{next} for it alone, or {shape}")
+                    format!(
+                        "this is a single seed: write {one}..{next} to run only that seed, or \
+                        {shape}"
+                    )
                 }
-                None => format!("that is no range of seeds: {shape}"),
+                None => format!("this is not a seed range: {shape}"),
             }
         })?;
-        let seed = |part: &str| number(part).ok_or_else(|| format!("`{part}` is no seed: {shape}"));
+        let seed =
+            |part: &str| number(part).ok_or_else(|| format!("`{part}` is not a seed: {shape}"));
         let seeds = Seeds {
             start: seed(start)?,
             end: seed(end)?,
@@ -71,6 +76,14 @@ impl FromStr for SeedsArgument {
             Ok(Self::Range(seeds))
         }
     }
+}
+
+/// Returns the number of days since 1970-01-01 in UTC, for seed ranges that advance daily.
+#[must_use]
+pub fn days_since_epoch() -> u64 {
+    UNIX_EPOCH
+        .elapsed()
+        .map_or(0, |elapsed| elapsed.as_secs() / 86_400)
 }
 
 fn number(text: &str) -> Option<u64> {
@@ -87,29 +100,29 @@ impl std::fmt::Display for Seeds {
     }
 }
 
-/// Every `of`-th run is this shard's, from the `index`-th on (1-based).
+/// One part of a sweep: every `of`th run, starting with run number `index - 1`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Shard {
-    /// 1 to `of`.
+    /// The shard's number, from 1 to `of`.
     pub index: u64,
-    /// How many shards there are.
+    /// The number of shards.
     pub of: u64,
 }
 
 impl Shard {
-    /// Whether the run of this number (from 0, over the whole sweep) is the shard's.
+    /// Whether this shard executes run `number`, counted from 0 over the whole sweep.
     #[must_use]
     pub const fn takes(self, number: u64) -> bool {
         number % self.of == self.index - 1
     }
 
-    /// The shard that a CI system or Kubernetes says this process is, if one does. `variable` reads
-    /// the environment.
+    /// Detects the shard from the environment variables of a CI system, Kubernetes or Slurm.
+    /// `variable` looks up an environment variable.
     ///
     /// # Errors
-    /// When a system says something that is no shard.
+    /// Fails if the variables are set but do not form a valid shard.
     pub fn detect(variable: impl Fn(&str) -> Option<String>) -> Result<Option<Self>, String> {
-        // Name, index, total, and what the first index is.
+        // The index variable, the count variable, and the index of the first shard.
         const SYSTEMS: [(&str, &str, u64); 6] = [
             ("SYNOD_SHARD_INDEX", "SYNOD_SHARD_TOTAL", 1),
             ("CI_NODE_INDEX", "CI_NODE_TOTAL", 1),
@@ -131,7 +144,7 @@ impl Shard {
             return match shard {
                 Some(shard) if (1..=shard.of).contains(&shard.index) => Ok(Some(shard)),
                 _ => Err(format!(
-                    "{index}={place} and {total}={of} name no shard: give --shard K/N"
+                    "{index}={place} and {total}={of} are not a valid shard: pass --shard K/N"
                 )),
             };
         }
@@ -148,7 +161,7 @@ impl FromStr for Shard {
             .and_then(|(index, of)| Some((number(index)?, number(of)?)));
         match parts {
             Some((index, of)) if (1..=of).contains(&index) => Ok(Self { index, of }),
-            _ => Err("say which shard of how many, like 1/4 (the first is 1), or auto".to_owned()),
+            _ => Err("expected K/N with K from 1 to N, such as 1/4, or auto".to_owned()),
         }
     }
 }
@@ -164,7 +177,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ranges_are_read_and_refused() {
+    fn seed_ranges_are_parsed_and_validated() {
         assert_eq!(
             "5..10".parse(),
             Ok(SeedsArgument::Range(Seeds { start: 5, end: 10 }))
@@ -195,18 +208,20 @@ mod tests {
             let message = wrong.parse::<SeedsArgument>().expect_err(wrong);
             assert!(message.contains("0..2000"), "{message}");
         }
-        let one = "7".parse::<SeedsArgument>().expect_err("no range");
-        assert!(one.contains("say 7..8"), "{one}");
+        let one = "7"
+            .parse::<SeedsArgument>()
+            .expect_err("a single seed is not a range");
+        assert!(one.contains("write 7..8"), "{one}");
     }
 
     #[test]
-    fn a_random_range_has_its_length() {
+    fn random_range_does_not_overflow() {
         let seeds = SeedsArgument::Random(100).resolve(u64::MAX);
         assert_eq!(seeds.end - seeds.start, 100);
     }
 
     #[test]
-    fn shards_part_the_runs() {
+    fn shards_partition_the_runs() {
         let shards: Vec<Shard> = (1..=3).map(|index| Shard { index, of: 3 }).collect();
         for number in 0..20 {
             assert_eq!(shards.iter().filter(|shard| shard.takes(number)).count(), 1);

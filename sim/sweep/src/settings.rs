@@ -1,5 +1,6 @@
-//! What all runs of a sweep share, and one run of it. This is what a coordinator tells its workers,
-//! and what `run.json` keeps.
+//! The settings that all runs of a sweep share, and the description of one job.
+//!
+//! The coordinator sends both to its workers, and stores the settings in `run.json`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,25 +12,25 @@ use synod_core::run::Checks;
 use synod_scenario::choices::Strategy;
 use synod_scenario::library::cell_of;
 
-/// What `--beyond-contract` sets.
+/// The `--set` override that `--beyond-contract` stands for.
 pub const BEYOND_CONTRACT: &str = "network.beyond-contract=true";
 
-/// Who judges.
+/// The check scope (`--checks`): all checks, or only the black-box checks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Judges {
-    /// Every checker, with contracts and facts.
+    /// All checks, with engine assertions and instrumentation enabled.
     #[default]
     All,
-    /// Only what a client can see, with contracts and facts off.
+    /// Only black-box checks, with engine assertions and instrumentation disabled.
     Client,
 }
 
 impl Judges {
-    /// The judges of this name.
+    /// Parses `all` or `client`.
     ///
     /// # Errors
-    /// When there are none.
+    /// Fails for any other name.
     pub fn named(name: &str) -> Result<Self, String> {
         [Self::All, Self::Client]
             .into_iter()
@@ -37,7 +38,7 @@ impl Judges {
             .ok_or_else(|| format!("checks = {name:?} is neither \"all\" nor \"client\""))
     }
 
-    /// Their name.
+    /// Returns the name that flags and reproducers use.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -46,7 +47,7 @@ impl Judges {
         }
     }
 
-    /// The checkers.
+    /// Returns the same scope as the type that a run takes.
     #[must_use]
     pub const fn checks(self) -> Checks {
         match self {
@@ -55,8 +56,8 @@ impl Judges {
         }
     }
 
-    /// How much to look into the subject. A contract ends a run, so none is evaluated when
-    /// contracts do not judge.
+    /// Returns the instrumentation level for this scope. A failed assertion ends a run, so
+    /// assertions are not evaluated if `jury` disables the `contract` check.
     #[must_use]
     pub fn probe(self, jury: &Jury) -> ProbeLevel {
         match self {
@@ -67,54 +68,58 @@ impl Judges {
     }
 }
 
-/// What all runs of a sweep share.
+/// The settings that all runs of a sweep share.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Settings {
-    /// Scenarios and folders as they were given; empty: the mix.
+    /// The scenario and folder arguments as the user gave them. Empty for the default suite.
     #[serde(default)]
     pub scenarios: Vec<String>,
-    /// Overrides of scenario values, `KEY=VALUE`.
+    /// The overrides of scenario keys (`--set`), each as `KEY=VALUE`.
     #[serde(default)]
     pub set: Vec<String>,
-    /// How many times as long as usual the runs are made by that, or, in a replay, are in a reproducer's plan; 0: as
-    /// usual. They may [take more](synod_scenario::plan::length).
+    /// The length of a run relative to a standard run, or 0 for the standard length. It comes from
+    /// `set` or from a reproducer's plan, and scales the
+    /// [time and memory limits](synod_scenario::plan::length).
     #[serde(default)]
     pub length: u32,
-    /// Kinds of faults and rates of the weather that are taken out of each plan.
+    /// The fault kinds and background network faults to remove from each plan.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
-    /// Only these checks judge; everybody: the reproducer's, or all.
+    /// The check filter (`--only`). If it is unrestricted, a reproducer's own filter applies.
     #[serde(default, skip_serializing_if = "Jury::is_everybody")]
     pub only: Jury,
-    /// The subject; none: the reproducer's, or the default.
+    /// The system under test. If `None`, the scenario's choice or the default applies.
     #[serde(default)]
     pub subject: Option<String>,
-    /// The planted bug; none: the reproducer's, or none.
+    /// The bug to inject. If `None`, a reproducer's own bug applies.
     #[serde(default)]
     pub bug: Option<String>,
-    /// How choices are made; none: as the scenarios say.
+    /// The strategy for random decisions. If `None`, the scenario's strategy applies.
     #[serde(default)]
     pub strategy: Option<Strategy>,
-    /// Who judges; none: the reproducer's, or all.
+    /// The check scope. If `None`, a reproducer's own scope applies, or else all checks.
     #[serde(default)]
     pub judges: Option<Judges>,
-    /// The hash of each scenario as it was when the sweep began, overrides included, by name: a
-    /// sweep is of these and of no others. Empty: whatever is read is right.
+    /// Each scenario's content hash at the start of the sweep, by name. Loading fails if a scenario
+    /// no longer matches. An empty map disables the comparison.
+    ///
+    /// Hashes are comparable only within one build.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hashes: BTreeMap<String, String>,
-    /// The share of runs that is made twice, in parts per million.
+    /// The share of runs that get a determinism check, in parts per million.
     #[serde(default)]
     pub verify_ppm: u32,
-    /// Runs of this seed are made twice, too.
+    /// A seed whose runs always get a determinism check.
     #[serde(default)]
     pub verify_seed: Option<u64>,
-    /// What a subject prints in a worker is shown on standard error.
+    /// Whether output that the system under test prints in a worker is forwarded to standard error.
     #[serde(skip)]
     pub shows_printed: bool,
 }
 
 impl Settings {
-    /// A scenario of these as a command takes it: its name, or the file that was given.
+    /// Returns the command-line argument that selects `scenario`: its file if the user gave a path,
+    /// and otherwise its name.
     #[must_use]
     pub fn named(&self, scenario: &str) -> String {
         let (name, cell) = cell_of(scenario);
@@ -123,12 +128,12 @@ impl Settings {
             let whole = || given.strip_suffix(".toml").map(str::len);
             let end = given.find(".toml@").or_else(whole)?;
             let bare = &given[..end];
-            // Of files that share a name, all but the first go by their paths.
-            let is_it = bare == name || !names.contains(&bare) && Path::new(bare).ends_with(name);
-            is_it.then(|| format!("{bare}.toml{cell}"))
+            // If several files share a scenario name, all but the first are named by their path.
+            let matches = bare == name || !names.contains(&bare) && Path::new(bare).ends_with(name);
+            matches.then(|| format!("{bare}.toml{cell}"))
         };
         let file = self.scenarios.iter().find_map(file);
-        // Those of a folder are named from there, or with its own name in front.
+        // A scenario in a given folder is named relative to that folder or to its parent.
         let inside = || {
             let given = self.scenarios.iter().map(Path::new);
             let folders = given.flat_map(|given| [Some(given), given.parent()]);
@@ -142,45 +147,46 @@ impl Settings {
     }
 }
 
-/// Which run.
+/// Identifies one run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Target {
-    /// The scenario that the mix draws for this seed.
+    /// The scenario that the default suite assigns to this seed.
     Mix(u64),
-    /// This scenario, by its name in the library or its path, and this seed.
+    /// A scenario, by name or path, and a seed.
     Scenario(String, u64),
-    /// A reproducer, by its path.
+    /// The reproducer at this path.
     Repro(String),
 }
 
-/// How much to keep of a run.
+/// The artifacts that a job returns in addition to the result line.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Keep {
-    /// Its line.
+    /// No artifacts.
     #[default]
     Line,
-    /// Its line, history, tale and reproducer.
+    /// The history, the event log and the reproducer.
     Story,
-    /// All of that, and its page.
+    /// The history, the event log, the reproducer and the HTML report.
     Everything,
-    /// Its line, history, reproducer, and a page of so many messages and happenings at most.
+    /// The history, the reproducer, and an HTML report with at most this many messages and events.
     Page(usize),
-    /// Its reproducer alone, for this check; it is not run, because it would not come to an end.
+    /// Only a reproducer that names this check. The plan is not run, because the run would hang or
+    /// kill its worker.
     Plan(String),
-    /// Its line, and a smaller reproducer, for which so many events may be spent.
+    /// A shrunk reproducer. The value is the shrinker's budget in simulator events.
     Shrunk(u64),
 }
 
-/// One run to make.
+/// One job for a worker.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Item {
-    /// Its place in the sweep, from 0.
+    /// The job's index in the sweep, from 0.
     pub number: u64,
-    /// Which run.
+    /// The run to execute.
     pub target: Target,
-    /// How much to keep of it.
+    /// The artifacts to return.
     #[serde(default)]
     pub keep: Keep,
 }
@@ -190,7 +196,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scenario_is_named_by_the_file_that_was_given() {
+    fn scenario_given_as_a_file_is_named_by_that_file() {
         let given = [
             "safety/weather-3",
             "my/one.toml",
@@ -219,13 +225,13 @@ mod tests {
     }
 
     #[test]
-    fn a_scenario_of_a_folder_that_was_given_is_named_by_its_file() {
-        let place = tempfile::tempdir().expect("a folder");
+    fn scenario_in_a_given_folder_is_named_by_its_file() {
+        let place = tempfile::tempdir().expect("a temporary folder is available");
         let mine = place.path().join("mine");
-        std::fs::create_dir_all(mine.join("deep")).expect("writes");
+        std::fs::create_dir_all(mine.join("deep")).expect("the write succeeds");
         for (name, file) in [("mine/x", "x.toml"), ("deep/y", "deep/y.toml")] {
             let file = mine.join(file);
-            std::fs::write(&file, "").expect("writes");
+            std::fs::write(&file, "").expect("the write succeeds");
             let settings = Settings {
                 scenarios: vec![mine.display().to_string()],
                 ..Settings::default()

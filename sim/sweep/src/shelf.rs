@@ -1,4 +1,4 @@
-//! The one place that joins the sweep to scenarios and subjects.
+//! Resolves a sweep's scenario arguments, and implements [`Source`] for the loaded scenarios.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -13,45 +13,45 @@ use synod_reports::record::NO_DIGEST;
 use synod_scenario::embedded;
 use synod_scenario::form::Repro;
 use synod_scenario::layers;
-use synod_scenario::library::{Library, Located, cell_of, located, resolve_with_warnings};
-use synod_scenario::load::load_all;
+use synod_scenario::library::{Library, cell_of, located, resolve_with_warnings};
+use synod_scenario::load::{Loaded, load_all};
 use synod_scenario::mix::Mix;
 use synod_scenario::model::Scenario;
 use synod_scenario::plan::draw::{draw, entry_draws};
 use synod_scenario::plan::pin;
 use synod_scenario::plan::{EntryDraw, Plan};
 use synod_scenario::problem::LoadError;
-use xxhash_rust::xxh3::xxh3_64;
 
 use crate::applying::{lacking, of_others};
 use crate::bug_card::{bugs, unknown};
 use crate::settings::{Judges, Settings, Target};
 use crate::source::{Origin, Planned, Selection, Source, demand};
 
-/// The scenarios of a sweep, read once.
-struct Shelf {
-    /// None until it is asked for.
+/// The scenarios of a sweep, each loaded once.
+struct ScenarioSource {
+    /// The default suite, loaded on first use.
     mix: Option<Mix>,
-    /// Those that were named, by name.
+    /// The scenarios that the user named, by name.
     named: BTreeMap<String, Scenario>,
-    /// The reproducer that was asked for last.
+    /// The path and content of the most recently used reproducer.
     repro: Option<(String, Scenario)>,
     settings: Settings,
 }
 
-/// The source of these settings. The mix is read when it is first asked for.
+/// Opens the source of plans for `settings`. The default suite is loaded on first use.
 ///
 /// # Errors
-/// When a scenario that is named cannot be read, or a subject or bug is unknown.
+/// Fails if a named scenario is invalid or does not match [`Settings::hashes`], or if the system
+/// under test, the bug or a check is unknown.
 pub fn open(settings: &Settings) -> Result<Box<dyn Source>, String> {
     check_names(settings)?;
-    let named = named(settings)?;
+    let named = load_named(settings)?;
     check_hashes(settings, &named)?;
     let named = named
         .into_iter()
-        .map(|scenario| (scenario.name.clone(), scenario))
+        .map(|(scenario, _)| (scenario.name.clone(), scenario))
         .collect();
-    Ok(Box::new(Shelf {
+    Ok(Box::new(ScenarioSource {
         mix: None,
         named,
         repro: None,
@@ -59,19 +59,14 @@ pub fn open(settings: &Settings) -> Result<Box<dyn Source>, String> {
     }))
 }
 
-/// The scenarios that these settings select.
+/// Returns the scenarios that `settings` select.
 ///
 /// # Errors
-/// When one cannot be read.
+/// Fails if a scenario is invalid, or if the system under test, the bug or a check is unknown.
 pub fn select(settings: &Settings) -> Result<Selection, String> {
     check_names(settings)?;
-    let scenarios = if settings.scenarios.is_empty() {
-        mix(settings)?.scenarios().to_vec()
-    } else {
-        named(settings)?
-    };
     let mut selection = Selection::default();
-    for scenario in scenarios {
+    for (scenario, hash) in load_selected(settings)? {
         if let Some(subject) = scenario.subject.as_deref().or(scenario
             .repro
             .as_ref()
@@ -89,9 +84,7 @@ pub fn select(settings: &Settings) -> Result<Selection, String> {
                 settings.judges.unwrap_or_default().checks(),
             ),
         );
-        selection
-            .hashes
-            .insert(scenario.name.clone(), hash(&scenario));
+        selection.hashes.insert(scenario.name.clone(), hash);
         match &scenario.repro {
             Some(repro) => selection.once.push((scenario.name.clone(), repro.seed)),
             None => selection.names.push(scenario.name.clone()),
@@ -100,8 +93,8 @@ pub fn select(settings: &Settings) -> Result<Selection, String> {
     Ok(selection)
 }
 
-/// The files that the scenarios of these settings are read from, including the files that they
-/// extend. A scenario that does not load is left out: [`open`] and [`select`] report it.
+/// Returns the files of the selected scenarios, including the files that they extend. A scenario
+/// that does not load is omitted: [`open`] and [`select`] report it.
 pub fn input_files(settings: &Settings) -> Vec<PathBuf> {
     let mut files = BTreeSet::new();
     if settings.scenarios.is_empty() {
@@ -114,8 +107,8 @@ pub fn input_files(settings: &Settings) -> Vec<PathBuf> {
     files.iter().flat_map(|file| layers::files(file)).collect()
 }
 
-/// The warnings of the scenarios that `settings` select, one line each, without repeats. A scenario
-/// that does not load has none: [`select`] reports its errors.
+/// Returns the warnings of the selected scenarios, one line each, without duplicates. A scenario
+/// that does not load has no warnings: [`select`] reports its errors.
 pub fn warnings(settings: &Settings) -> Vec<String> {
     let names = names();
     let mut found = Vec::new();
@@ -123,7 +116,7 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
         found.extend(resolve_with_warnings(argument, &settings.set, &names).unwrap_or_default());
     }
     if settings.scenarios.is_empty()
-        && let (Ok(library), Ok(mix)) = (Library::standard(&names), mix(settings))
+        && let (Ok(library), Ok(mix)) = (Library::standard(&names), load_default_suite(settings))
     {
         for scenario in mix.scenarios() {
             found.extend(
@@ -139,33 +132,44 @@ pub fn warnings(settings: &Settings) -> Vec<String> {
     lines.filter(|line| seen.insert(line.clone())).collect()
 }
 
-/// Names a scenario by all that was read of it, and by the places where, because messages tell of
-/// lines.
-fn hash(scenario: &Scenario) -> String {
-    format!("{:016x}", xxh3_64(format!("{scenario:?}").as_bytes()))
+/// A scenario and its content hash, formatted as in `run.json`.
+type Hashed = (Scenario, String);
+
+fn hashed(scenario: Scenario, content_hash: u64) -> Hashed {
+    (scenario, format!("{content_hash:016x}"))
 }
 
-/// Whether these scenarios are still what they were.
+fn hashed_suite(suite: &Mix) -> Vec<Hashed> {
+    let all = suite.with_hashes();
+    all.map(|(scenario, hash)| hashed(scenario.clone(), hash))
+        .collect()
+}
+
+/// Loads the named scenarios, or the default suite if none is named.
+fn load_selected(settings: &Settings) -> Result<Vec<Hashed>, String> {
+    if settings.scenarios.is_empty() {
+        load_default_suite(settings).map(|suite| hashed_suite(&suite))
+    } else {
+        load_named(settings)
+    }
+}
+
+/// Checks that the selected scenarios still match [`Settings::hashes`].
 ///
 /// # Errors
-/// When one was edited, is new, or is gone.
+/// Fails if a scenario was edited, added or removed.
 pub fn check_unchanged(settings: &Settings) -> Result<(), String> {
-    let scenarios = if settings.scenarios.is_empty() {
-        mix(settings)?.scenarios().to_vec()
-    } else {
-        named(settings)?
-    };
-    check_hashes(settings, &scenarios)
+    check_hashes(settings, &load_selected(settings)?)
 }
 
-fn check_hashes(settings: &Settings, scenarios: &[Scenario]) -> Result<(), String> {
+fn check_hashes(settings: &Settings, scenarios: &[Hashed]) -> Result<(), String> {
     let was = &settings.hashes;
     if was.is_empty() || scenarios.is_empty() {
         return Ok(());
     }
     let now: BTreeMap<String, String> = scenarios
         .iter()
-        .map(|scenario| (scenario.name.clone(), hash(scenario)))
+        .map(|(scenario, hash)| (scenario.name.clone(), hash.clone()))
         .collect();
     let Some(name) = was
         .keys()
@@ -174,85 +178,95 @@ fn check_hashes(settings: &Settings, scenarios: &[Scenario]) -> Result<(), Strin
     else {
         return Ok(());
     };
-    let what = match (was.get(name), now.get(name)) {
+    let change = match (was.get(name), now.get(name)) {
         (Some(_), Some(_)) => "was edited",
-        (Some(_), None) => "is gone",
-        _ => "is new",
+        (Some(_), None) => "was removed",
+        _ => "was added",
     };
     Err(format!(
-        "the scenario {name} {what} since the sweep began: its runs cannot be joined with those of \
-         another; sweep anew"
+        "the scenario {name} {change} since the sweep began, so new results cannot be combined \
+         with the earlier ones; start a new sweep"
     ))
 }
 
-/// The scenarios of the mix that apply to the subject.
-fn mix(settings: &Settings) -> Result<Mix, String> {
-    let mut mix =
-        Mix::of(&Library::standard(&names()).map_err(shown)?, &settings.set).map_err(shown)?;
-    let mut lacks = None;
+/// Loads the scenarios of the default suite that apply to the system under test.
+fn load_default_suite(settings: &Settings) -> Result<Mix, String> {
+    let mut mix = Mix::of(
+        &Library::standard(&names()).map_err(error_text)?,
+        &settings.set,
+    )
+    .map_err(error_text)?;
+    let mut first_reason = None;
     let asked = settings.subject.as_deref();
     let others = of_others(asked, default_subject(), mix.scenarios());
     mix.retain(|scenario| !others.contains(&scenario.name));
     mix.retain(|scenario| {
-        let why = unfit(settings, scenario);
-        lacks = lacks.take().or(why.clone());
+        let why = why_inapplicable(settings, scenario);
+        first_reason = first_reason.take().or(why.clone());
         why.is_none()
     });
-    match lacks {
+    match first_reason {
         Some(why) if mix.scenarios().is_empty() => Err(why),
         _ => Ok(mix),
     }
 }
 
-/// The scenarios that were named, in that order, each once though a file and its folder may both be
-/// named. Of a folder, those that apply to the subject, of which there is one.
-fn named(settings: &Settings) -> Result<Vec<Scenario>, String> {
-    let mut all: Vec<Located> = Vec::new();
+/// Loads the named scenarios in argument order, without duplicates.
+///
+/// Scenarios that do not apply to the system under test are skipped. It is an error if that leaves
+/// an argument without any scenario.
+fn load_named(settings: &Settings) -> Result<Vec<Hashed>, String> {
+    let mut all: Vec<Loaded> = Vec::new();
     for argument in &settings.scenarios {
-        let mut found = located(argument, &settings.set, &names()).map_err(shown)?;
-        // The cells of one file were all named.
-        if found.iter().any(|(file, _)| *file != found[0].0) {
+        let mut found =
+            resolve_with_warnings(argument, &settings.set, &names()).map_err(error_text)?;
+        // Filter only folders. Naming a file selects every cell of its matrix.
+        if found.iter().any(|loaded| loaded.file != found[0].file) {
             let asked = settings.subject.as_deref();
-            let all = found.iter().map(|(_, scenario)| scenario);
-            let others = of_others(asked, default_subject(), all);
-            found.retain(|(_, scenario)| !others.contains(&scenario.name));
+            let scenarios = found.iter().map(|loaded| &loaded.scenario);
+            let others = of_others(asked, default_subject(), scenarios);
+            found.retain(|loaded| !others.contains(&loaded.scenario.name));
         }
-        let (mut applies, mut lacks) = (false, None);
-        for (file, scenario) in found {
-            match unfit(settings, &scenario) {
-                Some(why) => _ = lacks.get_or_insert(why),
+        let (mut any_applies, mut first_reason) = (false, None);
+        for loaded in found {
+            match why_inapplicable(settings, &loaded.scenario) {
+                Some(why) => _ = first_reason.get_or_insert(why),
                 None => {
-                    applies = true;
-                    all.extend(told_apart(&all, &file, scenario));
+                    any_applies = true;
+                    all.extend(with_unique_name(&all, loaded));
                 }
             }
         }
-        if let (false, Some(why)) = (applies, lacks) {
+        if let (false, Some(why)) = (any_applies, first_reason) {
             return Err(why);
         }
     }
-    Ok(all.into_iter().map(|(_, scenario)| scenario).collect())
+    let all = all.into_iter();
+    Ok(all
+        .map(|loaded| hashed(loaded.scenario, loaded.content_hash))
+        .collect())
 }
 
-/// A scenario with its file, unless it is one of these: where another one has its name, it goes by the
-/// whole path.
-fn told_apart(all: &[Located], file: &Path, scenario: Scenario) -> Option<Located> {
-    let own = file.canonicalize().unwrap_or_else(|_| file.to_owned());
-    let cell = cell_of(&scenario.name).1;
+/// Returns `new` with a canonical path, or `None` if `all` already contains it. If another file
+/// uses the same scenario name, `new` is renamed to its path.
+fn with_unique_name(all: &[Loaded], mut new: Loaded) -> Option<Loaded> {
+    let canonical = new.file.canonicalize().unwrap_or_else(|_| new.file.clone());
+    let cell = cell_of(&new.scenario.name).1;
     if all
         .iter()
-        .any(|(known, other)| *known == own && cell_of(&other.name).1 == cell)
+        .any(|other| other.file == canonical && cell_of(&other.scenario.name).1 == cell)
     {
         return None;
     }
     let path = |file: &Path| format!("{}{cell}", file.with_extension("").display());
-    let names = [scenario.name.clone(), path(file), path(&own)];
-    let is_free = |name: &String| all.iter().all(|(_, other)| other.name != *name);
-    let name = names.into_iter().find(is_free)?;
-    Some((own, Scenario { name, ..scenario }))
+    let names = [new.scenario.name.clone(), path(&new.file), path(&canonical)];
+    let is_free = |name: &String| all.iter().all(|other| other.scenario.name != *name);
+    new.scenario.name = names.into_iter().find(is_free)?;
+    new.file = canonical;
+    Some(new)
 }
 
-/// The subject that runs this scenario, if there is one of its name.
+/// Returns the system under test for `scenario`, or `None` if its name is not in the catalog.
 fn subject_of(settings: &Settings, scenario: &Scenario) -> Option<&'static dyn Subject> {
     let repro = scenario
         .repro
@@ -268,21 +282,21 @@ fn subject_of(settings: &Settings, scenario: &Scenario) -> Option<&'static dyn S
     )
 }
 
-/// The name of the subject that runs this scenario, which was named.
+/// Returns the name of the system under test for `scenario`, which `settings` must name.
 ///
 /// # Errors
-/// When it cannot be read, or there is none of its name.
+/// Fails if the scenario is invalid or not named, or if its system under test is unknown.
 pub fn subject_name(settings: &Settings, scenario: &str) -> Result<&'static str, String> {
-    let named = named(settings)?;
-    let scenario = named.iter().find(|known| known.name == scenario);
-    scenario
-        .and_then(|scenario| subject_of(settings, scenario))
+    let named = load_named(settings)?;
+    let found = named.iter().find(|(known, _)| known.name == scenario);
+    found
+        .and_then(|(scenario, _)| subject_of(settings, scenario))
         .map(Subject::name)
-        .ok_or_else(|| "this scenario has no subject".to_owned())
+        .ok_or_else(|| format!("{scenario} has no known system under test"))
 }
 
-/// Why this scenario does not apply to the subject that would run it.
-fn unfit(settings: &Settings, scenario: &Scenario) -> Option<String> {
+/// Returns the reason why `scenario` does not apply to its system under test, if there is one.
+fn why_inapplicable(settings: &Settings, scenario: &Scenario) -> Option<String> {
     lacking(
         subject_of(settings, scenario)?,
         settings.bug.as_ref(),
@@ -290,55 +304,57 @@ fn unfit(settings: &Settings, scenario: &Scenario) -> Option<String> {
     )
 }
 
-impl Shelf {
+impl ScenarioSource {
     fn scenario_of(&mut self, target: &Target) -> Result<&Scenario, String> {
         match target {
             Target::Mix(seed) => {
                 if self.mix.is_none() {
-                    let mix = mix(&self.settings)?;
-                    check_hashes(&self.settings, mix.scenarios())?;
+                    let mix = load_default_suite(&self.settings)?;
+                    check_hashes(&self.settings, &hashed_suite(&mix))?;
                     self.mix = Some(mix);
                 }
-                let mix = self.mix.as_ref().expect("just read");
+                let mix = self.mix.as_ref().expect("the suite was just loaded");
                 mix.scenario(*seed).ok_or_else(|| {
-                    "the mix is empty: no scenario outside negative/ and regressions/ has a weight"
+                    "the default suite is empty: no scenario outside negative/ and regressions/ \
+                     has a nonzero weight"
                         .to_owned()
                 })
             }
             Target::Scenario(name, _) => self
                 .named
                 .get(name)
-                .ok_or_else(|| format!("`{name}` is none of the scenarios that were named")),
+                .ok_or_else(|| format!("`{name}` is not among the selected scenarios")),
             Target::Repro(path) => self.repro(path),
         }
     }
 
     fn repro(&mut self, path: &str) -> Result<&Scenario, String> {
         if self.repro.as_ref().is_none_or(|known| known.0 != path) {
-            let mut all = load_all(Path::new(path), &self.settings.set, &names()).map_err(shown)?;
+            let mut all =
+                load_all(Path::new(path), &self.settings.set, &names()).map_err(error_text)?;
             if all.len() > 1 {
                 return Err(format!(
-                    "{path} holds {} runs, one for each combination of its matrix: \
-                     `synod sweep {path}` makes them all",
+                    "{path} defines {} runs, one for each cell of its matrix: \
+                     run them all with `synod sweep {path}`",
                     all.len()
                 ));
             }
             let scenario = all.remove(0);
             if scenario.repro.is_none() {
                 return Err(format!(
-                    "{path} is a scenario, not a reproducer: say which seed to run, like --seed 0"
+                    "{path} is a scenario, not a reproducer: choose a seed, such as --seed 0"
                 ));
             }
-            if let Some(lacks) = unfit(&self.settings, &scenario) {
-                return Err(lacks);
+            if let Some(why) = why_inapplicable(&self.settings, &scenario) {
+                return Err(why);
             }
             self.repro = Some((path.to_owned(), scenario));
         }
-        Ok(&self.repro.as_ref().expect("just read").1)
+        Ok(&self.repro.as_ref().expect("the file was just loaded").1)
     }
 }
 
-impl Source for Shelf {
+impl Source for ScenarioSource {
     fn scenario(&mut self, target: &Target) -> Result<String, String> {
         let scenario = self.scenario_of(target)?;
         match (&scenario.repro, target) {
@@ -355,17 +371,17 @@ impl Source for Shelf {
         let seed = match (target, &scenario.repro) {
             (Target::Repro(_), Some(repro)) => repro.seed,
             (Target::Mix(seed) | Target::Scenario(_, seed), _) => *seed,
-            (Target::Repro(path), None) => return Err(format!("{path} is no reproducer")),
+            (Target::Repro(path), None) => return Err(format!("{path} is not a reproducer")),
         };
-        // Among others, a reproducer goes by its own name, and not by that of the scenario that it
-        // came from.
         let plan = draw(scenario, seed);
         let repro = scenario.repro.as_ref();
         let is_edited = |repro: &Repro| {
-            let had = repro.plan.as_ref();
-            had.is_some_and(|had| *had != pin::fingerprint(&plan, repro))
+            let recorded = repro.plan.as_ref();
+            recorded.is_some_and(|recorded| *recorded != pin::fingerprint(&plan, repro))
         };
         let edited = repro.is_some_and(is_edited);
+        // In a sweep, a reproducer is listed under its own name. In a replay, it takes the name of
+        // its original scenario.
         let plan = Plan {
             scenario: name,
             ..plan
@@ -373,13 +389,13 @@ impl Source for Shelf {
         let subject = repro
             .and_then(|repro| repro.subject.clone())
             .or_else(|| scenario.subject.clone());
-        let judges = repro.map(judges).transpose()?.flatten();
+        let judges = repro.map(check_scope).transpose()?.flatten();
         let origin = repro.map(|repro| Origin {
             subject: subject
                 .clone()
                 .unwrap_or_else(|| default_subject().to_owned()),
             bug: repro.bug.clone(),
-            only: jury(repro),
+            only: check_filter(repro),
             judges: judges.unwrap_or_default(),
             check: repro.check.clone(),
             digest: repro.digest.clone().unwrap_or_else(|| NO_DIGEST.to_owned()),
@@ -388,7 +404,7 @@ impl Source for Shelf {
         });
         let (bug, only) = (
             repro.and_then(|repro| repro.bug.clone()),
-            repro.map(jury).unwrap_or_default(),
+            repro.map(check_filter).unwrap_or_default(),
         );
         Ok(Planned {
             plan,
@@ -431,7 +447,7 @@ impl Source for Shelf {
     }
 }
 
-/// What a reproducer of this plan says about itself.
+/// Returns the `[repro]` section for a reproducer of `plan`.
 #[must_use]
 pub fn repro_of(plan: &Plan, origin: &Origin) -> Repro {
     Repro {
@@ -453,9 +469,9 @@ pub fn repro_of(plan: &Plan, origin: &Origin) -> Repro {
 /// Checks that every scenario of the library loads without a warning.
 ///
 /// # Errors
-/// The errors and warnings.
+/// Returns the rendered errors and warnings.
 pub fn check_library() -> Result<(), String> {
-    let library = Library::standard(&names()).map_err(shown)?;
+    let library = Library::standard(&names()).map_err(error_text)?;
     let wrong: Vec<String> = library
         .names()
         .into_iter()
@@ -464,7 +480,7 @@ pub fn check_library() -> Result<(), String> {
                 let warnings = found.iter().flat_map(|loaded| &loaded.warnings);
                 warnings.map(|warning| warning.render(false)).collect()
             }
-            Err(error) => vec![shown(error)],
+            Err(error) => vec![error_text(error)],
         })
         .collect();
     if wrong.is_empty() {
@@ -474,19 +490,19 @@ pub fn check_library() -> Result<(), String> {
     }
 }
 
-/// Who judged when the reproducer was found. A name that this build does not know judges nothing.
-fn jury(repro: &Repro) -> Jury {
+/// Returns a reproducer's check filter. A name that this build does not know enables no check.
+fn check_filter(repro: &Repro) -> Jury {
     Jury::only(repro.only.iter().flatten())
 }
 
-/// What `--checks` said when the reproducer was found.
-fn judges(repro: &Repro) -> Result<Option<Judges>, String> {
+/// Returns a reproducer's check scope, if it names one.
+fn check_scope(repro: &Repro) -> Result<Option<Judges>, String> {
     let named = repro.checks.as_deref().map(Judges::named);
     named.transpose()
 }
 
 fn check_names(settings: &Settings) -> Result<(), String> {
-    check_jury(settings)?;
+    validate_check_filter(settings)?;
     let subject = settings.subject.as_deref();
     subject.map_or(Ok(()), check_subject)?;
     if let Some(bug) = &settings.bug {
@@ -498,45 +514,45 @@ fn check_names(settings: &Settings) -> Result<(), String> {
     Ok(())
 }
 
-fn check_jury(settings: &Settings) -> Result<(), String> {
-    let asked = settings.judges.unwrap_or_default().checks();
-    let judging: Vec<&str> = checks()
-        .filter(|name| synod_core::run::judges(name, asked, &Jury::default()))
+fn validate_check_filter(settings: &Settings) -> Result<(), String> {
+    let scope = settings.judges.unwrap_or_default().checks();
+    let available: Vec<&str> = checks()
+        .filter(|name| synod_core::run::judges(name, scope, &Jury::default()))
         .collect();
     for name in settings.only.named() {
         if !checks().any(|check| check == name) {
             return Err(format!(
-                "no check is called `{name}`; there is {}",
-                judging.join(", ")
+                "unknown check `{name}`; available checks: {}",
+                available.join(", ")
             ));
         }
-        if !judging.contains(&name.as_str()) {
+        if !available.contains(&name.as_str()) {
             return Err(format!(
-                "`{name}` judges what no client sees; with --checks client there is {}",
-                judging.join(", ")
+                "`{name}` is not a black-box check; available with --checks client: {}",
+                available.join(", ")
             ));
         }
     }
     Ok(())
 }
 
-/// Whether there is a subject of this name.
+/// Checks that a system under test named `name` exists.
 ///
 /// # Errors
-/// When there is none, with those that there are.
+/// Fails with a message that lists the available names.
 pub fn check_subject(name: &str) -> Result<(), String> {
     let names: Vec<&str> = catalog::all().map(|subject| subject.name()).collect();
     if catalog::find(name).is_some() {
         Ok(())
     } else {
         Err(format!(
-            "there is no subject `{name}`; there is {}",
+            "unknown subject `{name}`; available subjects: {}",
             names.join(", ")
         ))
     }
 }
 
-fn shown(error: LoadError) -> String {
+fn error_text(error: LoadError) -> String {
     error.to_string()
 }
 

@@ -1,4 +1,5 @@
-//! Where a sweep gets its plans from and what runs them, as far as the sweep needs to know.
+//! The [`Source`] trait, which supplies and runs a sweep's plans, and queries about which faults
+//! and milestones a plan can produce in a given system under test.
 
 use std::collections::BTreeMap;
 
@@ -9,77 +10,78 @@ use synod_adapter::ids::FaultNumber;
 use synod_adapter::kit::cell;
 use synod_adapter::process::Subject;
 use synod_adapter::time::Span;
-use synod_check::checkers::jury::{EXPECTATION, Jury};
+use synod_check::checkers::jury::Jury;
 use synod_core::glossary::library_subject;
+use synod_core::run::final_verdict::required_failure;
 use synod_core::run::{Checks, RunOutcome, RunSpec};
 use synod_core::world::bookmark::is_shown;
 use synod_core::world::tally::{Effect, Milestone};
 use synod_reports::summary::Demand;
 use synod_scenario::choices::{CERTAIN, Strategy};
 use synod_scenario::fault::{Fault, Moment, Who};
-use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Step, Verb};
+use synod_scenario::plan::{Distribution, EntryDraw, Network, Plan, Verb};
 
 use crate::settings::{Judges, Target};
 
-/// What a reproducer says about itself, beside its plan.
+/// A reproducer's metadata: how the original run was configured, and how it ended.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Origin {
-    /// The subject.
+    /// The name of the system under test.
     pub subject: String,
-    /// The planted bug.
+    /// The injected bug.
     pub bug: Option<String>,
-    /// The checks that judged, if it was not all of them.
+    /// The check filter (`--only`).
     #[serde(default, skip_serializing_if = "Jury::is_everybody")]
     pub only: Jury,
-    /// Who judged.
+    /// The check scope (`--checks`).
     #[serde(default)]
     pub judges: Judges,
     /// The check that failed.
     pub check: Option<String>,
-    /// The digest that the run had.
+    /// The digest of the original run.
     pub digest: String,
-    /// The build that had it.
+    /// The identity of the build that produced the digest.
     pub build: String,
-    /// The plan is not the one that had it.
+    /// Whether the plan was edited after the digest was recorded.
     #[serde(default)]
     pub edited: bool,
 }
 
-/// A plan, and what its file says about how to run it.
+/// A plan, with the run options from its scenario file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Planned {
     /// The plan.
     pub plan: Plan,
-    /// The engine that the scenario is for; none: the default.
+    /// The system under test that the file names, or `None` for the default.
     pub subject: Option<String>,
-    /// The bug that a reproducer was found with.
+    /// The injected bug that a reproducer names.
     pub bug: Option<String>,
-    /// The checks that judged when a reproducer was found.
+    /// The check filter that a reproducer names.
     pub only: Jury,
-    /// Who judged then.
+    /// The check scope that a reproducer names.
     pub judges: Option<Judges>,
-    /// What a reproducer showed; none for a plan that was drawn.
+    /// The reproducer's metadata, or `None` if the file is an ordinary scenario.
     pub origin: Option<Origin>,
 }
 
-/// Makes plans and runs them. Errors are for people: which file, what is wrong, what to do.
+/// Builds and runs the plans of a sweep. Errors are messages for the user.
 pub trait Source {
-    /// The scenario's name of this run, as results show it.
+    /// Returns the scenario name under which results list `target`.
     ///
     /// # Errors
-    /// When there is no such scenario, or it cannot be read.
+    /// Fails if the scenario does not exist or cannot be loaded.
     fn scenario(&mut self, target: &Target) -> Result<String, String>;
 
-    /// The plan of this run.
+    /// Returns the plan of `target`.
     ///
     /// # Errors
-    /// As [`Self::scenario`], or when no plan can be drawn.
+    /// Fails as [`Self::scenario`] does, or if no plan can be generated.
     fn plan(&mut self, target: &Target) -> Result<Planned, String>;
 
-    /// The plan as a reproducer's TOML.
+    /// Serializes a plan as a reproducer file.
     fn pin(&self, plan: &Plan, origin: &Origin) -> String;
 
-    /// Runs a plan.
+    /// Runs a plan and returns its raw verdict.
     fn run(&mut self, spec: &RunSpec) -> RunOutcome {
         synod_core::run::run(spec)
     }
@@ -101,111 +103,102 @@ pub trait Source {
     }
 }
 
-/// The scenarios of a sweep.
+/// The scenarios that a sweep runs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Selection {
-    /// Their names, in order. For the mix: those that it draws from.
+    /// The names of the scenarios that run once per seed, in order. For the default suite, the
+    /// scenarios that a seed can select.
     pub names: Vec<String>,
-    /// Reproducers, which run once each, with their seeds.
+    /// The name and seed of each reproducer. A reproducer runs only once.
     pub once: Vec<(String, u64)>,
-    /// What each asks of all its runs together.
+    /// Each scenario's requirements on the aggregate of its runs.
     pub demands: BTreeMap<String, Demand>,
-    /// The hash of each, overrides included.
+    /// Each scenario's content hash, with `--set` overrides applied.
     pub hashes: BTreeMap<String, String>,
 }
 
 impl Selection {
-    /// The names of all, reproducers behind the others.
+    /// Returns the names of the scenarios, followed by those of the reproducers.
     #[must_use]
     pub fn all(&self) -> Vec<&str> {
         let once = self.once.iter().map(|(name, _)| name);
         self.names.iter().chain(once).map(String::as_str).collect()
     }
 
-    /// The names of these, to be run with seeds that are not theirs.
+    /// Returns the scenario names, for a command that chooses its own seeds.
     ///
     /// # Errors
-    /// When one is a reproducer, which has a seed of its own.
+    /// Fails if the selection includes a reproducer, whose seed is fixed.
     pub fn of_any_seed(self) -> Result<Vec<String>, String> {
         match self.once.first() {
             None => Ok(self.names),
             Some((name, seed)) => Err(format!(
-                "{name} is a reproducer and runs with seed {seed} alone: name scenarios here, and \
-                 run it with `synod replay` or `synod sweep`"
+                "{name} is a reproducer and runs only with seed {seed}: this command needs \
+                 scenarios; run a reproducer with `synod replay` or `synod sweep`"
             )),
         }
     }
 }
 
-/// The failure that a scenario is there for: a check or a class. None when the check is named and
-/// does not judge, or not all that the script expects, since then it need not come.
-#[must_use]
-pub fn expected<'a>(plan: &'a Plan, jury: &Jury, judging: Checks) -> Option<&'a str> {
-    let expected = plan.checks.expect_failure.as_deref()?;
-    let is_check = synod_core::run::checks().any(|check| check == expected);
-    let is_hidden =
-        |step: &Step| matches!(&step.verb, Verb::Expect { what, .. } if !what.is_client_visible());
-    let in_part =
-        expected == EXPECTATION && judging == Checks::Client && plan.script.iter().any(is_hidden);
-    (!is_check || synod_core::run::judges(expected, judging, jury) && !in_part).then_some(expected)
-}
-
-/// What a plan's checks ask of all runs of its scenario together, when this is the subject.
+/// Returns what `plan` requires of all runs of its scenario together. Milestones that cannot be
+/// observed in `subject`, or under the scope `judging`, are omitted.
 #[must_use]
 pub fn demand(plan: &Plan, subject: Option<&dyn Subject>, jury: &Jury, judging: Checks) -> Demand {
     let checks = &plan.checks;
-    let can = |name: &String| {
+    let is_observable = |name: &String| {
         Milestone::named(name).is_none_or(|milestone| {
-            // Where clients alone judge, nobody hears of facts.
-            let heard = judging == Checks::All || !milestone.is_seen_in_facts();
-            heard && subject.is_none_or(|subject| milestone.can_show(subject))
+            // Black-box checking turns instrumentation events off.
+            let is_reported = judging == Checks::All || !milestone.is_seen_in_facts();
+            is_reported && subject.is_none_or(|subject| milestone.can_show(subject))
         })
     };
     let milestones = checks
         .milestones
         .iter()
-        .filter(|name| can(name))
+        .filter(|name| is_observable(name))
         .cloned()
         .collect();
     Demand {
         milestones,
-        expect_failure: expected(plan, jury, judging).map(str::to_owned),
+        expect_failure: required_failure(plan, jury, judging).map(str::to_owned),
         at_least_ppm: checks.at_least_ppm,
     }
 }
 
-/// Kinds of faults that can change nothing in this subject in any of these plans.
+/// Returns the fault kinds that occur in `plans` but can never affect `subject`.
 #[must_use]
 pub fn out_of_reach(plans: &[Plan], subject: &dyn Subject) -> Vec<String> {
-    let mut felt = BTreeMap::new();
+    let mut effective = BTreeMap::new();
     for plan in plans {
-        let can = can_strike(Some(subject), plan.network.beyond_contract);
-        for fault in random(plan).chain(scripted(plan)) {
-            *felt.entry(fault.kind()).or_insert(false) |= can(fault);
+        let can_affect = can_strike(Some(subject), plan.network.beyond_contract);
+        for fault in nemesis_faults(plan).chain(scripted_faults(plan)) {
+            *effective.entry(fault.kind()).or_insert(false) |= can_affect(fault);
         }
     }
-    let unfelt = felt.into_iter().filter(|(_, felt)| !felt);
-    unfelt.map(|(kind, _)| kind.to_owned()).collect()
+    let ineffective = effective.into_iter().filter(|(_, affects)| !affects);
+    ineffective.map(|(kind, _)| kind.to_owned()).collect()
 }
 
-fn random(plan: &Plan) -> impl Iterator<Item = &Fault> {
+fn nemesis_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
     plan.nemesis.iter().map(|timed| &timed.fault)
 }
 
-fn scripted(plan: &Plan) -> impl Iterator<Item = &Fault> {
+fn scripted_faults(plan: &Plan) -> impl Iterator<Item = &Fault> {
     plan.script.iter().filter_map(|step| match &step.verb {
         Verb::Inject { fault, .. } => Some(fault),
         _ => None,
     })
 }
 
-/// What is planned in a run and must take effect in some of many: the fault kinds of the plan that
-/// can hit this subject, and what the weather must have done to so many messages; sorted, each
-/// once.
+/// Returns the fault kinds that a run is expected to exercise, sorted and without duplicates.
+///
+/// These are the plan's faults that can affect `subject`, and the background network faults that
+/// are likely to occur among `messages` deliveries. A sweep in which such a kind never takes effect
+/// is vacuous.
 #[must_use]
 pub fn planned(plan: &Plan, subject: Option<&dyn Subject>, messages: u64) -> Vec<String> {
     let mut kinds: Vec<&str> = fault_kinds(plan, subject)
-        .chain(weather(
+        .chain(likely_background_faults(
             &plan.network,
             plan.cluster.knobs.heartbeat,
             messages,
@@ -217,86 +210,96 @@ pub fn planned(plan: &Plan, subject: Option<&dyn Subject>, messages: u64) -> Vec
 }
 
 fn fault_kinds(plan: &Plan, subject: Option<&dyn Subject>) -> impl Iterator<Item = &'static str> {
-    let can = can_strike(subject, plan.network.beyond_contract);
-    let times = subject.is_none_or(|subject| sees_what_it_waits_for(plan, subject));
-    random(plan)
-        .chain(scripted(plan).filter(move |_| times))
-        .filter(move |fault| can(fault))
+    let can_affect = can_strike(subject, plan.network.beyond_contract);
+    let script_is_timed = subject.is_none_or(|subject| sees_what_it_waits_for(plan, subject));
+    nemesis_faults(plan)
+        .chain(scripted_faults(plan).filter(move |_| script_is_timed))
+        .filter(move |fault| can_affect(fault))
         .map(Fault::kind)
 }
 
-/// Whether the steps of the script wait for what this subject shows. Where they do not, each is over
-/// at once or takes all its time, and its faults come when they need not find anything to do.
+/// Whether `subject` exposes every condition that the script waits for. If not, such a step ends
+/// immediately or times out, so later faults are mistimed and may have no effect.
 pub(super) fn sees_what_it_waits_for(plan: &Plan, subject: &dyn Subject) -> bool {
     plan.script.iter().all(|step| is_shown(&step.verb, subject))
 }
 
-/// Whether a fault can change anything for this subject, or for any.
+/// Returns a predicate for whether a fault can affect `subject`, or any system if that is `None`.
 pub(super) fn can_strike(
     subject: Option<&dyn Subject>,
     beyond_contract: bool,
 ) -> impl Fn(&Fault) -> bool {
-    let finds = finds_its_aim(subject);
-    let timeless = subject.is_some_and(|subject| !subject.reads_wall_clock());
-    let kept = subject.filter(|_| !beyond_contract);
-    let kept = kept.map_or_else(Contract::default, Contract::of);
+    let has_target = finds_its_aim(subject);
+    let ignores_wall_clock = subject.is_some_and(|subject| !subject.reads_wall_clock());
+    let assumed = subject.filter(|_| !beyond_contract);
+    let assumed = assumed.map_or_else(Contract::default, Contract::of);
     let files = subject.map(Subject::files);
     move |fault| {
-        let undone = match fault {
-            // It shows when the file is synced again, and none of a cell's is.
+        let is_noop = match fault {
+            // The fault takes effect at the file's next fsync, and the kit's durable blob syncs
+            // each file only once.
             Fault::MisdirectedWrite(_) => files == Some(&cell::FILES),
-            Fault::ClockJump { .. } => timeless || kept.clocks.wall == Some(Span(0)),
-            Fault::ClockDrift { .. } => kept.clocks.drift == Some(0),
+            Fault::ClockJump { .. } => ignores_wall_clock || assumed.clocks.wall == Some(Span(0)),
+            Fault::ClockDrift { .. } => assumed.clocks.drift == Some(0),
             _ => false,
         };
-        // Of copies the first alone counts.
-        let unseen = kept.links > Links::Datagrams && fault.kind() == Effect::Duplicate.name();
-        let spared = files.is_some_and(|own| are_anothers(fault.files(), own));
-        finds(fault) && !(undone || unseen || spared)
+        // Links that are stronger than datagrams discard duplicates.
+        let is_deduplicated =
+            assumed.links > Links::Datagrams && fault.kind() == Effect::Duplicate.name();
+        let misses_files = files.is_some_and(|own| matches_only_built_in_files(fault.files(), own));
+        has_target(fault) && !(is_noop || is_deduplicated || misses_files)
     }
 }
 
-/// Whether names that begin so are those of the library's engine, and none of a subject's own.
-fn are_anothers(aim: &str, own: &[&str]) -> bool {
-    let hits = |files: &[&str]| {
+/// Whether the file name `prefix` matches files of the built-in engine, but none of `own`.
+fn matches_only_built_in_files(prefix: &str, own: &[&str]) -> bool {
+    let matches = |files: &[&str]| {
         let mut files = files.iter();
-        files.any(|file| file.starts_with(aim) || aim.starts_with(file))
+        files.any(|file| file.starts_with(prefix) || prefix.starts_with(file))
     };
-    !aim.is_empty() && library_subject().is_some_and(|it| hits(it.files())) && !hits(own)
+    !prefix.is_empty() && library_subject().is_some_and(|it| matches(it.files())) && !matches(own)
 }
 
-/// Whether what a fault aims at can be made out in this subject, or in any. Messages that nobody can
-/// read are of no kind, and say nothing of votes; nor do media.
+/// Returns a predicate for whether a fault's target and trigger can be identified in `subject`, or
+/// in any system if that is `None`.
+///
+/// Targeting by message kind, by accepts or by disk contents needs a reader that decodes them.
 pub fn finds_its_aim(subject: Option<&dyn Subject>) -> impl Fn(&Fault) -> bool {
     let kinds = subject.map(|subject| subject.reader().map_or(&[][..], |reader| reader.kinds()));
     let has_none_of = move |named: &[String]| {
         let known = |kind: &String| kinds.is_none_or(|kinds| kinds.contains(&kind.as_str()));
         !named.is_empty() && !named.iter().any(known)
     };
-    let closed = subject.is_some_and(|subject| !subject.shows_media());
-    let leads = subject.is_none_or(Subject::campaigns_when_asked);
-    let saves = subject.is_none_or(Subject::snapshots_when_asked);
-    let follows = subject.is_none_or(Subject::has_leader);
+    let hides_storage = subject.is_some_and(|subject| !subject.shows_media());
+    let can_campaign = subject.is_none_or(Subject::campaigns_when_asked);
+    let can_snapshot = subject.is_none_or(Subject::snapshots_when_asked);
+    let has_leader = subject.is_none_or(Subject::has_leader);
     move |fault| {
-        let read = |who: &Who| who.is_by_votes() || who.is_by_media();
-        let unheard = match fault {
-            Fault::Campaign(_) => !leads,
-            Fault::Snapshot(_) => !saves,
+        let needs_reader = |who: &Who| who.is_by_votes() || who.is_by_media();
+        let is_unsupported = match fault {
+            Fault::Campaign(_) => !can_campaign,
+            Fault::Snapshot(_) => !can_snapshot,
             _ => false,
         };
-        let never = match fault.moment() {
-            Some(Moment::CompletesQuorum) => closed,
-            Some(Moment::FirstAck) => !follows,
+        let never_triggers = match fault.moment() {
+            Some(Moment::CompletesQuorum) => hides_storage,
+            Some(Moment::FirstAck) => !has_leader,
             _ => false,
         };
-        !(has_none_of(fault.kinds()) || closed && fault.means(read) || unheard || never)
+        !(has_none_of(fault.kinds())
+            || hides_storage && fault.means(needs_reader)
+            || is_unsupported
+            || never_triggers)
     }
 }
 
-/// Takes all faults of this kind out of the plan, or this rate of the weather: names as
-/// [`planned`] gives them. All others are decided as they were, and come when they came: of a step stays
-/// what it waits for. How messages overtake each other is no rate, and stays. Everything stays
-/// unless each choice is made by itself: other strategies would go on in another way without it.
+/// Removes all faults of `kind` from the plan, or zeroes that background rate. `kind` is a name
+/// that [`planned`] returns.
+///
+/// All other faults keep their timing and their random decisions: a removed step becomes a no-op
+/// with the same start condition. Reordering has no rate, and cannot be removed. The plan is left
+/// unchanged unless its strategy is `random`, because the decisions of other strategies depend on
+/// each other.
 pub fn leave_out(plan: &mut Plan, kind: &str) {
     if plan.strategy != Strategy::Random {
         return;
@@ -317,14 +320,14 @@ pub fn leave_out(plan: &mut Plan, kind: &str) {
     }
 }
 
-/// The weather that this run had a fair chance to show: one message or more was to be expected to
-/// be hit. A sweep is vacuous from 200 such runs on without a single hit, which has a probability
-/// below e^-200, or e^-100 where every second message was a copy or never arrived.
+/// Returns the background network faults that are expected to hit at least one of `messages`.
 ///
-/// That messages overtake each other is no rate of its own. Where a delay is often as long as a
-/// tenth of the time between heartbeats, each message has a chance of some percent to be overtaken,
-/// so none in a thousand is as good as never.
-fn weather(
+/// A sweep is vacuous after 200 such runs without a hit. By chance that happens with a probability
+/// below e^-200, or e^-100 if half of the messages were duplicates or never arrived.
+///
+/// Reordering has no rate. If the mean latency is at least a tenth of the heartbeat interval, each
+/// message is overtaken with a probability of a few percent, so 1,000 messages are enough.
+fn likely_background_faults(
     network: &Network,
     heartbeat: Span,
     messages: u64,
@@ -363,7 +366,7 @@ mod tests {
     use synod_scenario::plan::{Step, When};
 
     #[test]
-    fn where_clients_judge_alone_no_fact_is_waited_for() {
+    fn black_box_checking_requires_no_instrumented_milestone() {
         let mut plan = samples::plan(3);
         plan.checks.milestones = vec!["elected".to_owned(), "repaired".to_owned()];
         let asked = |judging| demand(&plan, Some(&Synod), &Jury::default(), judging).milestones;
@@ -372,7 +375,7 @@ mod tests {
     }
 
     #[test]
-    fn weather_is_judged_where_it_had_a_fair_chance() {
+    fn background_fault_is_planned_once_a_hit_is_likely() {
         let mut plan = samples::with(&[
             (100, 100, Fault::Pause(Who::All)),
             (300, 100, Fault::Pause(Who::All)),
@@ -388,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_out_is_not_planned() {
+    fn removed_fault_kind_is_not_planned() {
         let kill = Fault::Kill {
             who: Who::All,
             boundary: Boundary::Now,
@@ -412,14 +415,14 @@ mod tests {
         assert_eq!(
             plan.script[0].when,
             When::After(Span(7)),
-            "others wait for it"
+            "later steps keep their timing"
         );
         leave_out(&mut plan, "network.loss");
         assert_eq!(of(&plan), ["pause"]);
     }
 
     #[test]
-    fn what_cannot_hit_a_subject_is_not_asked_of_it() {
+    fn fault_that_cannot_affect_the_subject_is_not_planned() {
         let voters = Who::Acknowledgers((0..3).map(Node).collect());
         let jump = Fault::ClockJump {
             who: Who::All,
@@ -429,7 +432,7 @@ mod tests {
         let of = |subject| planned(&plan, subject, 0);
         assert_eq!(of(None), ["clock-jump", "pause"]);
         assert_eq!(of(Some(&Synod)), ["pause"]);
-        assert!(of(Some(&Abd)).is_empty(), "nobody reads its messages");
+        assert!(of(Some(&Abd)).is_empty(), "ABD has no message reader");
         let lost = |kind: &str| {
             let aim = Aim {
                 from: Who::All,
@@ -442,11 +445,11 @@ mod tests {
             planned(&plan, Some(&Synod), 0)
         };
         assert_eq!(lost("accept"), ["lose"]);
-        assert!(lost("another's").is_empty(), "it has no such message");
+        assert!(lost("no-such-kind").is_empty());
     }
 
     #[test]
-    fn nobody_is_asked_for_damage_to_the_files_of_another_engine_or_for_sessions_that_it_has_not() {
+    fn faults_on_files_and_milestones_that_the_subject_lacks_are_not_required() {
         let rot = |files: &str| Fault::BitRot {
             who: Who::All,
             spots: Spots::anywhere(1).of(files),
@@ -471,7 +474,7 @@ mod tests {
     }
 
     #[test]
-    fn scripted_faults_are_asked_for_where_steps_wait_for_what_is_shown() {
+    fn scripted_faults_are_planned_only_if_awaited_conditions_are_observable() {
         let step = |verb| Step {
             when: When::Next,
             verb,
@@ -502,7 +505,7 @@ mod tests {
     }
 
     #[test]
-    fn reordering_is_judged_where_delays_spread() {
+    fn reordering_is_planned_if_latency_varies_enough() {
         let mut plan = samples::plan(3);
         let exponential = |mean| Distribution::Exponential {
             mean: Span::from_millis(mean),

@@ -1,4 +1,4 @@
-//! What a sweep has cost so far, and how many runs that covers.
+//! The cost of a sweep so far, and the number of runs that it covers.
 //!
 //! A running sweep saves this to `cost.json`, so a sweep that is killed before it writes its
 //! summary keeps its CPU time. A finished sweep has no such file.
@@ -15,7 +15,7 @@ use crate::file::put;
 /// The file's name in a result folder.
 pub(super) const FILE: &str = "cost.json";
 
-/// How often a running sweep saves the file.
+/// The interval at which a running sweep saves the file.
 pub(super) const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A cost, and the number of runs that it was measured over.
@@ -46,7 +46,7 @@ impl Spent {
         cost.add_by_scenario(&shard.cost.by_scenario);
     }
 
-    /// The cost of `runs` runs. Each run beyond the measured ones counts as their average. If none
+    /// Extrapolates the cost to `runs` runs, at the average cost of the measured runs. If no run
     /// was measured, the CPU time is 0, for which reports show no rate.
     #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
     pub fn extended_to(self, runs: u64) -> Cost {

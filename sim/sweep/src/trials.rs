@@ -1,4 +1,4 @@
-//! Runs that are made to be counted, and not to be kept: many under the same settings, in order.
+//! Runs batches of seeds for statistics, without artifacts or a result folder.
 
 use std::ops::ControlFlow;
 use std::sync::atomic::AtomicBool;
@@ -13,26 +13,26 @@ use crate::order::Reorder;
 use crate::pool::{Broken, Place, Pool};
 use crate::settings::{Item, Keep, Settings, Target};
 
-/// How and where they are made.
+/// Executes batches of runs on a worker pool, and returns their results in order.
 pub struct Trials<'t, 'a> {
-    /// Workers.
+    /// The number of workers.
     pub jobs: usize,
-    /// A run that takes longer does not end.
+    /// The CPU time after which a run counts as hung.
     pub hang_after: Duration,
-    /// Set by whoever wants to stop at once.
+    /// Set to stop all work immediately.
     pub halt: &'t AtomicBool,
-    /// A run that fails so comes back as excused.
+    /// The known failures. A run that matches one gets the verdict `excused`.
     pub known: &'t [Known],
-    /// Opens a place of work with these settings.
+    /// Provides the workers for given settings.
     pub place: &'t mut dyn FnMut(&Settings) -> Result<Place<'a>, String>,
 }
 
 impl Trials<'_, '_> {
-    /// Makes these runs. `sink` hears of them in their order, with their CPU time in nanoseconds,
-    /// and may end the work.
+    /// Runs `targets`. `sink` receives each result in order, with its CPU time in nanoseconds, and
+    /// can stop the batch by returning `Break`.
     ///
     /// # Errors
-    /// When the harness itself fails.
+    /// Fails if the harness itself fails.
     pub fn make(
         &mut self,
         settings: &Settings,
@@ -63,7 +63,7 @@ impl Trials<'_, '_> {
                 {
                     record.verdict = Verdict::Excused;
                 }
-                let target = done.next().expect("it was handed out");
+                let target = done.next().expect("every result has a target");
                 if sink(target, line, cpu_ns).is_break() {
                     return ControlFlow::Break(());
                 }
@@ -72,10 +72,10 @@ impl Trials<'_, '_> {
         })
     }
 
-    /// Makes these runs, and gives what came of them; fewer when it was halted.
+    /// Runs `targets` and returns their results in order. The list is shorter after a halt.
     ///
     /// # Errors
-    /// When the harness itself fails.
+    /// Fails if the harness itself fails.
     pub fn lines(
         &mut self,
         settings: &Settings,
@@ -93,22 +93,21 @@ impl Trials<'_, '_> {
     }
 }
 
-/// A run in which a planted bug was found.
+/// A run that detected an injected bug.
 pub struct Detection {
-    /// Which run.
+    /// The scenario and seed.
     pub target: Target,
-    /// What came of it.
+    /// The run's result.
     pub line: ResultLine,
 }
 
-/// Whether this kind of fault was left out of a run that was to be made without it: what cannot be
-/// left out is still planned, and nothing is learned of it.
+/// Whether a run had no fault of `kind` planned. A kind that could not be removed is still planned,
+/// and the run then says nothing about that kind.
 pub fn is_without(line: &ResultLine, kind: &str) -> bool {
     !line.planned.iter().any(|planned| planned == kind)
 }
 
-/// Whether a check failed this run. A lost run shows that something is wrong, and is counted apart:
-/// that nobody came back is no work of a check's.
+/// Whether a check failed in this run. A lost run does not count, because no check detected it.
 pub fn fails(line: &ResultLine) -> bool {
     let verdict = line.record.verdict;
     verdict.is_failure() && verdict != Verdict::Lost

@@ -1,9 +1,9 @@
-//! What a scenario does, for who wrote it: how many of its runs are distinct, whether each of its
-//! faults changes anything, which milestones come, and which planted bugs it catches.
+//! Evaluates a scenario for its author (`synod scenario try`): how many runs are distinct, whether
+//! each fault has an effect, which milestones are reached, and which injected bugs are detected.
 //!
-//! A kind of fault is judged by pairs of runs: the same seed with and without it. All other decisions
-//! stay the same, so the fault causes any difference. A single step or nemesis fault is judged by
-//! how often it took effect.
+//! A fault kind is evaluated by running the same seed with and without it. All other decisions stay
+//! the same, so the fault causes any difference. A single step or nemesis fault is evaluated by how
+//! often it took effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -20,126 +20,127 @@ use crate::seeds::Seeds;
 use crate::settings::{Settings, Target};
 use crate::trials::{Trials, fails, is_without};
 
-/// What is tried.
+/// The options of a scenario evaluation.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The scenario, the subject and the judges; no bug.
+    /// The run settings, without an injected bug.
     pub settings: Settings,
     /// The scenario's name.
     pub scenario: String,
-    /// The seeds of the honest runs.
+    /// The seeds of the baseline runs, which have no injected bug.
     pub seeds: Seeds,
-    /// The bugs that are planted, one after the other.
+    /// The bugs to inject, one at a time.
     pub bugs: Vec<String>,
-    /// Each in so many of the seeds, from the first on, until it is caught.
+    /// The maximum number of seeds to try for each bug, starting with the first seed.
     pub bug_seeds: u64,
-    /// Milestones that the scenario asks for.
+    /// The milestones that the scenario requires.
     pub milestones: Vec<String>,
-    /// Kinds of its faults that can change nothing in this subject.
+    /// The scenario's fault kinds that cannot affect the system under test.
     pub out_of_reach: Vec<String>,
-    /// No bug is begun after this.
+    /// The time after which no further bug is tried.
     pub until: Option<Instant>,
 }
 
-/// What came of it.
+/// The result of a scenario evaluation.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct Tryout {
-    /// The scenario.
+    /// The scenario's name.
     pub scenario: String,
-    /// The first of its seeds.
+    /// The first seed.
     pub first_seed: u64,
-    /// Honest runs.
+    /// The number of baseline runs.
     pub runs: u64,
-    /// Runs whose digest no earlier run had.
+    /// The number of distinct digests among the baseline runs.
     pub distinct: u64,
-    /// How the runs ended: verdict, and how many.
+    /// The number of baseline runs with each verdict.
     pub verdicts: BTreeMap<String, u64>,
-    /// The runs that failed.
+    /// The baseline runs that failed.
     pub failed: Vec<Failed>,
-    /// The runs of which nobody can say whether they did.
+    /// The baseline runs that were inconclusive.
     pub undecided: Vec<Failed>,
     /// The effects of each kind of fault and background rate, and of each [`FaultEntry`].
     pub faults: BTreeMap<String, Felt>,
-    /// Kinds of faults that can change nothing in this subject, and are not among those.
+    /// The fault kinds that cannot affect the system under test. They are not in `faults`.
     pub out_of_reach: Vec<String>,
-    /// Milestone: the runs that reached it; those that are asked for are there with 0.
+    /// The number of runs that reached each milestone. A required milestone is listed even if its
+    /// count is 0.
     pub milestones: BTreeMap<String, u64>,
-    /// The bugs that were caught, in the order in which they were tried.
+    /// The detected bugs, in the order in which they were tried.
     pub caught: Vec<Caught>,
-    /// The bugs that were tried and not caught.
+    /// The bugs that were tried but not detected.
     pub missed: Vec<Missed>,
-    /// The bugs for which there was no time.
+    /// The bugs that were skipped because of the time limit or an interruption.
     pub untried: Vec<String>,
 }
 
-/// A run that did not pass though no bug was planted.
+/// A baseline run that did not pass.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Failed {
-    /// Its seed.
+    /// The run's seed.
     pub seed: u64,
-    /// The check that failed it.
+    /// The check that failed.
     pub check: Option<String>,
-    /// What it says.
+    /// The failure message.
     pub message: Option<String>,
 }
 
-/// What a fault did.
+/// The measured effect of a fault.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize)]
 pub struct Felt {
-    /// Runs that have it in their plan.
+    /// The number of runs whose plan contains the fault.
     pub runs: u64,
-    /// Of those, runs in which it took effect.
+    /// The number of those runs in which the fault took effect.
     pub took_effect: u64,
-    /// How often it did, in all.
+    /// The total number of times that the fault took effect.
     pub times: u64,
-    /// Runs that were made again without it.
+    /// The number of runs that were repeated without the fault.
     pub compared: u64,
-    /// Of those, runs that came out otherwise.
+    /// The number of those runs whose outcome changed.
     pub changed: u64,
 }
 
-/// A bug that was caught.
+/// An injected bug that the scenario detected.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Caught {
-    /// The bug.
+    /// The bug's name.
     pub bug: String,
     /// The seed of the run that failed.
     pub seed: u64,
-    /// The check that failed it.
+    /// The check that failed.
     pub check: Option<String>,
-    /// The runs that it took.
+    /// The number of runs up to and including the detection.
     pub runs: u64,
 }
 
-/// A bug that was not.
+/// An injected bug that the scenario did not detect.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Missed {
-    /// The bug.
+    /// The bug's name.
     pub bug: String,
-    /// Runs with it.
+    /// The number of runs with the bug.
     pub runs: u64,
-    /// Of those, runs that came to its place.
+    /// The number of runs that reached the bug's code.
     pub reached: u64,
-    /// Of those, runs in which it changed what the engine did.
+    /// The number of runs in which the bug changed the engine's behaviour.
     pub triggered: u64,
 }
 
 impl Tryout {
-    /// The kinds of faults that changed no run, and the steps and nemesis faults that never took
-    /// effect.
+    /// Returns the fault kinds that changed no run, and the steps and nemesis faults that never
+    /// took effect.
     #[must_use]
     pub fn unfelt(&self) -> Vec<&str> {
-        let idle = self.faults.iter().filter(|(key, felt)| {
+        let idle = self.faults.iter().filter(|(key, effect)| {
             if FaultEntry::is_key(key) {
-                felt.took_effect == 0 && FaultEntry::had_a_fair_chance(felt.runs, self.runs)
+                effect.took_effect == 0 && FaultEntry::had_a_fair_chance(effect.runs, self.runs)
             } else {
-                felt.compared > 0 && felt.changed == 0
+                effect.compared > 0 && effect.changed == 0
             }
         });
         idle.map(|(kind, _)| kind.as_str()).collect()
     }
 
-    /// The milestones that never came.
+    /// Returns the required milestones that no run reached.
     #[must_use]
     pub fn unreached(&self) -> Vec<&str> {
         let never = self.milestones.iter().filter(|(_, runs)| **runs == 0);
@@ -147,12 +148,12 @@ impl Tryout {
     }
 }
 
-/// Tries it.
+/// Evaluates a scenario.
 ///
 /// # Errors
-/// When the harness itself fails.
+/// Fails if the harness itself fails.
 pub fn tryout(plan: &Plan, trials: &mut Trials<'_, '_>) -> Result<Tryout, Broken> {
-    let mut all = Tryout {
+    let mut report = Tryout {
         scenario: plan.scenario.clone(),
         first_seed: plan.seeds.start,
         out_of_reach: plan.out_of_reach.clone(),
@@ -161,31 +162,32 @@ pub fn tryout(plan: &Plan, trials: &mut Trials<'_, '_>) -> Result<Tryout, Broken
     let targets: Vec<Target> = (plan.seeds.start..plan.seeds.end)
         .map(|seed| Target::Scenario(plan.scenario.clone(), seed))
         .collect();
-    let honest = trials.lines(&plan.settings, &targets)?;
-    count(plan, &honest, &mut all);
-    pairs(plan, trials, &targets, &honest, &mut all)?;
+    let baseline = trials.lines(&plan.settings, &targets)?;
+    count_baseline(plan, &baseline, &mut report);
+    compare_without_each_fault(plan, trials, &targets, &baseline, &mut report)?;
     for bug in &plan.bugs {
         let late = plan.until.is_some_and(|until| until <= Instant::now());
         if late || trials.halt.load(Ordering::Relaxed) {
-            all.untried.push(bug.clone());
+            report.untried.push(bug.clone());
         } else {
-            try_bug(plan, trials, &targets, &honest, bug, &mut all)?;
+            try_bug(plan, trials, &targets, &baseline, bug, &mut report)?;
         }
     }
-    Ok(all)
+    Ok(report)
 }
 
-/// Counts what the honest runs show.
-fn count(plan: &Plan, honest: &[ResultLine], all: &mut Tryout) {
-    all.runs = honest.len() as u64;
-    let digests: BTreeSet<&str> = honest.iter().map(|line| &*line.record.digest).collect();
-    all.distinct = digests.len() as u64;
+/// Counts the verdicts, milestones and fault effects of the baseline runs.
+fn count_baseline(plan: &Plan, baseline: &[ResultLine], report: &mut Tryout) {
+    report.runs = baseline.len() as u64;
+    let digests: BTreeSet<&str> = baseline.iter().map(|line| &*line.record.digest).collect();
+    report.distinct = digests.len() as u64;
     for name in &plan.milestones {
-        all.milestones.insert(name.clone(), 0);
+        report.milestones.insert(name.clone(), 0);
     }
-    for line in honest {
+    for line in baseline {
         let record = &line.record;
-        *all.verdicts
+        *report
+            .verdicts
             .entry(record.verdict.name().to_owned())
             .or_default() += 1;
         let failed = || Failed {
@@ -194,36 +196,36 @@ fn count(plan: &Plan, honest: &[ResultLine], all: &mut Tryout) {
             message: record.message.clone(),
         };
         match record.verdict {
-            Verdict::Inconclusive => all.undecided.push(failed()),
-            verdict if verdict.is_failure() => all.failed.push(failed()),
+            Verdict::Inconclusive => report.undecided.push(failed()),
+            verdict if verdict.is_failure() => report.failed.push(failed()),
             _ => {}
         }
         for name in record.milestones.keys() {
-            *all.milestones.entry(name.clone()).or_default() += 1;
+            *report.milestones.entry(name.clone()).or_default() += 1;
         }
         for kind in &line.planned {
-            let felt = all.faults.entry(kind.clone()).or_default();
+            let effect = report.faults.entry(kind.clone()).or_default();
             let times = record.faults.get(kind).copied().unwrap_or(0);
-            felt.runs += 1;
-            felt.took_effect += u64::from(times > 0);
-            felt.times += times;
+            effect.runs += 1;
+            effect.took_effect += u64::from(times > 0);
+            effect.times += times;
         }
     }
 }
 
-/// Makes each run again without each kind of fault that it has.
-fn pairs(
+/// Repeats each run without each of its fault kinds, and counts the changed outcomes.
+fn compare_without_each_fault(
     plan: &Plan,
     trials: &mut Trials<'_, '_>,
     targets: &[Target],
-    honest: &[ResultLine],
-    all: &mut Tryout,
+    baseline: &[ResultLine],
+    report: &mut Tryout,
 ) -> Result<(), Broken> {
-    let kinds = all.faults.iter_mut();
-    for (kind, felt) in kinds.filter(|(key, _)| !FaultEntry::is_key(key)) {
+    let kinds = report.faults.iter_mut();
+    for (kind, effect) in kinds.filter(|(key, _)| !FaultEntry::is_key(key)) {
         let with: Vec<(&Target, &ResultLine)> = targets
             .iter()
-            .zip(honest)
+            .zip(baseline)
             .filter(|(_, line)| line.planned.contains(kind))
             .collect();
         let without = Settings {
@@ -234,19 +236,19 @@ fn pairs(
         let again = trials.lines(&without, &again)?;
         for ((_, line), again) in with.iter().zip(&again) {
             if is_without(again, kind) {
-                felt.compared += 1;
-                felt.changed += u64::from(outcome(line) != outcome(again));
+                effect.compared += 1;
+                effect.changed += u64::from(outcome(line) != outcome(again));
             }
         }
     }
     Ok(())
 }
 
-/// What a run comes to, apart from what tells of a fault by itself.
+/// Returns a run's record without the fields that any fault changes merely by occurring.
 fn outcome(line: &ResultLine) -> Value {
-    let mut value = serde_json::to_value(&line.record).expect("plain data");
+    let mut value = serde_json::to_value(&line.record).expect("the value serializes to JSON");
     if let Some(fields) = value.as_object_mut() {
-        for told in [
+        for field in [
             "digest",
             "events",
             "faults",
@@ -255,22 +257,22 @@ fn outcome(line: &ResultLine) -> Value {
             "virtual_seconds",
             "accounted_bytes",
         ] {
-            fields.remove(told);
+            fields.remove(field);
         }
     }
     value
 }
 
-/// Plants a bug in the first seeds, until a check catches it.
+/// Runs the first seeds with `bug` injected, until a check detects it.
 fn try_bug(
     plan: &Plan,
     trials: &mut Trials<'_, '_>,
     targets: &[Target],
-    honest: &[ResultLine],
+    baseline: &[ResultLine],
     bug: &str,
-    all: &mut Tryout,
+    report: &mut Tryout,
 ) -> Result<(), Broken> {
-    let planted = Settings {
+    let with_bug = Settings {
         bug: Some(bug.to_owned()),
         ..plan.settings.clone()
     };
@@ -282,14 +284,14 @@ fn try_bug(
         triggered: 0,
     };
     let mut caught = None;
-    let mut sound = honest.iter().map(|line| line.record.verdict);
+    let mut baseline_verdicts = baseline.iter().map(|line| line.record.verdict);
     let mut sink = |_: Target, line: ResultLine, _: u64| {
         let (reached, triggered) = line.record.bug.unwrap_or((0, 0));
-        let without = sound.next().unwrap_or(Verdict::Pass);
+        let without = baseline_verdicts.next().unwrap_or(Verdict::Pass);
         missed.runs += 1;
         missed.reached += u64::from(reached > 0);
         missed.triggered += u64::from(triggered > 0);
-        // What fails without the bug as well is no work of its.
+        // A run that also fails without the bug is not a detection.
         if fails(&line) && triggered > 0 && !without.is_failure() {
             caught = Some(Caught {
                 bug: bug.to_owned(),
@@ -301,10 +303,10 @@ fn try_bug(
         }
         std::ops::ControlFlow::Continue(())
     };
-    trials.make(&planted, targets.iter().take(most).cloned(), &mut sink)?;
+    trials.make(&with_bug, targets.iter().take(most).cloned(), &mut sink)?;
     match caught {
-        Some(caught) => all.caught.push(caught),
-        None => all.missed.push(missed),
+        Some(caught) => report.caught.push(caught),
+        None => report.missed.push(missed),
     }
     Ok(())
 }
@@ -348,20 +350,20 @@ mod tests {
             out_of_reach: Vec::new(),
             until,
         };
-        tryout(&plan, &mut trials).expect("it works")
+        tryout(&plan, &mut trials).expect("the harness does not fail")
     }
 
     #[test]
-    fn a_bug_is_tried_until_it_is_caught() {
-        let all = of(
+    fn bug_is_tried_until_it_is_detected() {
+        let report = of(
             Behaviour::BugFailsEvery(10),
             &["accept-below-promise"],
             None,
         );
-        assert_eq!((all.runs, all.failed.len()), (12, 0));
-        assert_eq!(all.unreached(), ["leader-changed"]);
-        let [caught] = all.caught.as_slice() else {
-            panic!("{all:?}")
+        assert_eq!((report.runs, report.failed.len()), (12, 0));
+        assert_eq!(report.unreached(), ["leader-changed"]);
+        let [caught] = report.caught.as_slice() else {
+            panic!("{report:?}")
         };
         assert_eq!((caught.seed, caught.runs), (10, 10));
         let missed = of(
@@ -375,27 +377,31 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_is_judged_only_where_it_can_be_left_out() {
+    fn fault_is_compared_only_if_it_can_be_removed() {
         for (strategy, compared) in [(Strategy::Random, 12), (Strategy::Priorities, 0)] {
             let settings = Settings {
                 strategy: Some(strategy),
                 ..Settings::default()
             };
-            let all = tried(Behaviour::BugFailsEvery(10), &[], None, settings);
-            let felt = all.faults["pause"];
-            assert_eq!((felt.runs, felt.compared), (12, compared), "{strategy:?}");
-            assert_eq!(all.unfelt().is_empty(), compared == 0);
+            let report = tried(Behaviour::BugFailsEvery(10), &[], None, settings);
+            let effect = report.faults["pause"];
+            assert_eq!(
+                (effect.runs, effect.compared),
+                (12, compared),
+                "{strategy:?}"
+            );
+            assert_eq!(report.unfelt().is_empty(), compared == 0);
         }
     }
 
     #[test]
-    fn for_what_there_is_no_time_is_told() {
-        let all = of(
+    fn bugs_after_the_deadline_are_reported_as_untried() {
+        let report = of(
             Behaviour::BugFailsEvery(1),
             &["one", "two"],
             Some(Instant::now()),
         );
-        assert_eq!(all.untried, ["one", "two"]);
-        assert!(all.caught.is_empty() && all.missed.is_empty());
+        assert_eq!(report.untried, ["one", "two"]);
+        assert!(report.caught.is_empty() && report.missed.is_empty());
     }
 }

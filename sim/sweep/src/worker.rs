@@ -1,10 +1,16 @@
-//! A worker: a child process that does jobs until its coordinator has no more.
+//! The main loop of a worker process, and its protocol.
 //!
-//! Its standard input holds the settings as a line of JSON, then a line for each [`Item`]. On
-//! standard output it says `start NUMBER SEED SCENARIO` before a run can go wrong, then `done` with
-//! the [`Report`](crate::job::Report) as JSON, or `fail` with the reason as a JSON string
-//! when there is no such run. Each of these lines begins with [`MARK`]: others are what a subject
-//! prints. When its input ends, it ends, whatever it is doing.
+//! Standard input carries the [`Settings`] as one line of JSON, then one line per [`Item`]. When it
+//! closes, the worker exits immediately.
+//!
+//! On standard output, each protocol line starts with [`MARK`]. Other lines come from the system
+//! under test.
+//!
+//! | Line | Meaning |
+//! |---|---|
+//! | `start NUMBER SEED SCENARIO` | a job is about to run |
+//! | `done JSON` | the job's [`Report`](crate::job::Report) |
+//! | `fail JSON` | a string that says why the job cannot be run |
 
 use std::io::{BufRead, BufReader, Write};
 use std::sync::mpsc;
@@ -21,29 +27,29 @@ use crate::settings::{Item, Settings, Target};
 use crate::shelf;
 use crate::source::Source;
 
-/// How the lines begin that a worker says itself.
+/// The prefix of a worker's protocol lines.
 pub const MARK: &str = "synod-worker ";
 
-/// A line that a worker says.
+/// A message from a worker to the coordinator.
 #[derive(Clone, PartialEq, Debug)]
 pub enum Said {
-    /// The run of this scenario and seed begins.
+    /// A job is about to run.
     Start {
-        /// The item.
+        /// The job's number.
         number: u64,
-        /// The seed, as text; a reproducer has none here.
+        /// The seed, or 0 for a reproducer that is given by its path.
         seed: u64,
-        /// The scenario.
+        /// The scenario's name.
         scenario: String,
     },
-    /// A job is done.
+    /// A job has finished.
     Done(Box<crate::job::Report>),
-    /// There is no such run.
+    /// The settings or the job are invalid, for this reason.
     Fail(String),
 }
 
 impl Said {
-    /// Reads a line; none when it is not one of the worker's, but something that a subject printed.
+    /// Parses a line of a worker's output. Returns `None` if it is not a protocol line.
     #[must_use]
     pub fn parse(line: &str) -> Option<Self> {
         let (word, rest) = line.strip_prefix(MARK)?.split_once(' ')?;
@@ -67,18 +73,18 @@ impl Said {
     }
 }
 
-/// The variable by which a worker is told that the one before it died of its first run: it tells each step of
-/// that run, so that the last one is known.
+/// The environment variable that tells a worker that its first job killed the previous worker. The
+/// worker then logs each replica step of that job, so that the fatal step can be reported.
 pub const AFTER_A_DEATH: &str = "SYNOD_WORKER_AFTER_A_DEATH";
 
-/// Does jobs until standard input ends. Returns the exit status.
+/// Executes jobs until standard input closes. Returns the exit status.
 #[must_use]
 pub fn work() -> u8 {
     work_from(memory::ADDRESS_SPACE, shelf::open)
 }
 
-/// Does jobs of the source that this opens, in so many bytes of address space, or more where runs are
-/// longer.
+/// As [`work`], with the source that `open` returns. `address_space` is the memory limit in bytes
+/// for runs of standard length.
 #[must_use]
 pub fn work_from(
     address_space: u64,
@@ -94,10 +100,10 @@ pub fn work_from(
                 return;
             }
         }
-        // The coordinator closes the pipe when it needs nothing more, or by dying.
+        // The coordinator has finished or died.
         std::process::exit(0);
     });
-    std::thread::spawn(keep_vigil);
+    std::thread::spawn(watch_for_hung_step);
     let Ok(first) = lines.recv() else { return 0 };
     let opened = serde_json::from_str::<Settings>(&first)
         .map_err(|error| error.to_string())
@@ -108,7 +114,7 @@ pub fn work_from(
     let (mut source, settings) = match opened {
         Ok(opened) => opened,
         Err(reason) => {
-            say("fail", &json(&reason));
+            send("fail", &json(&reason));
             return 70;
         }
     };
@@ -118,9 +124,11 @@ pub fn work_from(
         let item: Item = match serde_json::from_str(&line) {
             Ok(item) => item,
             Err(error) => {
-                say(
+                send(
                     "fail",
-                    &json(&format!("a worker was told `{line}`: {error}")),
+                    &json(&format!(
+                        "a worker received the invalid job `{line}`: {error}"
+                    )),
                 );
                 return 70;
             }
@@ -130,7 +138,7 @@ pub fn work_from(
             Target::Repro(_) => 0,
         };
         let done = execute(source.as_mut(), &settings, &item, &mut |scenario| {
-            say("start", &format!("{} {seed} {scenario}", item.number))
+            send("start", &format!("{} {seed} {scenario}", item.number))
         });
         vigil::tell_steps(false);
         match done {
@@ -139,19 +147,19 @@ pub fn work_from(
                     report.rss = peak_rss_of_this();
                 }
                 jobs = jobs.wrapping_add(1);
-                say("done", &json(&report));
+                send("done", &json(&report));
             }
-            Err(reason) => say("fail", &json(&reason)),
+            Err(reason) => send("fail", &json(&reason)),
         }
     }
     0
 }
 
-/// A step that has taken so much CPU time has no end: an honest one takes microseconds.
+/// The CPU time after which one replica step counts as hung. A normal step takes microseconds.
 const STEP_MAX: Duration = Duration::from_secs(10);
 
-/// Ends this process, with a word on standard error, when a step of a replica has no end.
-fn keep_vigil() {
+/// Exits the process, with a message on standard error, if a replica step exceeds [`STEP_MAX`].
+fn watch_for_hung_step() {
     let mut watched: Option<(vigil::Step, Duration)> = None;
     while let Some(used) = cpu_of_this() {
         watched = match (vigil::now(), watched) {
@@ -159,7 +167,7 @@ fn keep_vigil() {
                 if used.saturating_sub(since) >= STEP_MAX {
                     let vigil::Step { node, event, .. } = step;
                     eprintln!(
-                        "\n{ENDLESS}{node} takes a step that has no end: it came to #{event}"
+                        "\n{ENDLESS}a step of {node} did not return: it hung at event #{event}"
                     );
                     std::process::exit(70);
                 }
@@ -172,12 +180,12 @@ fn keep_vigil() {
 }
 
 fn json<T: serde::Serialize>(value: &T) -> String {
-    serde_json::to_string(value).expect("plain data")
+    serde_json::to_string(value).expect("the value serializes to JSON")
 }
 
-/// Says one line, which is its own whatever a subject has printed before. When nobody listens any more there is
-/// nothing left to do.
-fn say(word: &str, rest: &str) {
+/// Writes one protocol line. The leading newline ends any partial line that the system under test
+/// printed. Exits if the coordinator has closed the pipe.
+fn send(word: &str, rest: &str) {
     let mut out = std::io::stdout().lock();
     if writeln!(out, "\n{MARK}{word} {rest}")
         .and_then(|()| out.flush())
@@ -194,7 +202,7 @@ mod tests {
     use crate::lost;
 
     #[test]
-    fn lines_are_read_and_noise_is_not() {
+    fn protocol_lines_are_parsed_and_other_output_is_ignored() {
         let start = Said::Start {
             number: 3,
             seed: 9,

@@ -1,4 +1,4 @@
-//! One thread at work, in CPU seconds of its process. Each function is one measurement.
+//! Single-threaded benchmarks, measured in CPU time of this process.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -27,27 +27,27 @@ use synod_scenario::plan::{Clock, Cluster, Disk, Distribution, Network, Plan};
 
 use crate::cost::cpu_of_this;
 
-/// How much is measured at a time.
+/// The size of each benchmark.
 #[derive(Clone, Debug)]
 pub struct Work {
-    /// Messages of the hosts that ping each other.
+    /// The number of messages in the ping benchmark.
     pub pings: u64,
-    /// What the five replicas go through, and the run that is copied.
+    /// The five-replica scenario for the full-run and copy benchmarks.
     pub scenario: Scenario,
-    /// Which runs of it are made.
+    /// The seeds of the full-run benchmark.
     pub seeds: Range<u64>,
-    /// How long the idle clusters idle.
+    /// The simulated duration of the idle benchmarks.
     pub idle: Span,
-    /// After how many client operations a run is copied.
+    /// The number of client operations after which the copy benchmark copies its run.
     pub operations: u32,
-    /// How often it is copied.
+    /// The number of copies to make.
     pub copies: u32,
 }
 
-/// Measures everything here so many times. `progress` is told what is next.
+/// Runs every benchmark `times` times. `progress` is called with a label before each round.
 ///
 /// # Errors
-/// When a run does not pass, or cannot be copied.
+/// Fails if a run does not pass or cannot be copied.
 pub fn figures(
     times: u64,
     work: &Work,
@@ -56,7 +56,7 @@ pub fn figures(
     let mut samples: [Vec<f64>; 5] = Default::default();
     for time in 0..times {
         progress(&format!("one thread, {} of {times}", time + 1));
-        // Figures take turns, so that a while in which the machine is slow is spread over them.
+        // Interleave the benchmarks, so that a slow period of the machine affects them all equally.
         samples[0].push(kernel(time, work.pings));
         samples[1].push(runs(&work.scenario, work.seeds.clone())?);
         samples[2].push(idle(time, work.idle, Watched::ByNobody));
@@ -100,8 +100,8 @@ pub fn figures(
     ])
 }
 
-/// What some work gives, and the CPU seconds of this process that it takes; seconds on the wall
-/// where the system does not tell.
+/// Returns the result of `work` and the CPU seconds that it took, or wall seconds if the system
+/// does not report CPU time.
 pub fn seconds_of<T>(work: impl FnOnce() -> T) -> (T, f64) {
     let (wall, cpu) = (Instant::now(), cpu_of_this());
     let given = std::hint::black_box(work());
@@ -112,19 +112,19 @@ pub fn seconds_of<T>(work: impl FnOnce() -> T) -> (T, f64) {
     (given, spent.as_secs_f64().max(1e-9))
 }
 
-/// Delivered messages per CPU second of the kernel alone: five hosts that ping each other until so
-/// many messages have arrived.
+/// Returns the delivered messages per CPU second of the bare simulator, with five hosts that ping
+/// each other until `messages` have been delivered.
 #[must_use]
 pub fn kernel(seed: u64, messages: u64) -> f64 {
     let (pinged, seconds) = seconds_of(|| pinging::ping(seed, messages));
     float(pinged.delivered) / seconds
 }
 
-/// Delivered messages per CPU second of whole runs of one scenario, from the drawing of the plan to
-/// the last word of all checkers.
+/// Returns the delivered messages per CPU second of full runs, from plan generation to the final
+/// checks.
 ///
 /// # Errors
-/// When a run does not pass: the speed of what is broken is no figure.
+/// Fails if a run does not pass, because its speed would be meaningless.
 pub fn runs(scenario: &Scenario, seeds: Range<u64>) -> Result<f64, String> {
     let (delivered, seconds) = seconds_of(|| {
         seeds
@@ -147,24 +147,23 @@ fn passed(scenario: &Scenario, seed: u64) -> Result<u64, String> {
     }
 }
 
-/// Who watches an idle cluster.
+/// The checking that is enabled in the idle benchmark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Watched {
-    /// Contracts and all checkers, as in a run.
+    /// Engine assertions and all checkers, as in a normal run.
     ByAll,
-    /// The code that ships, and nobody.
+    /// No instrumentation and no checkers, as in production.
     ByNobody,
 }
 
-/// Simulated seconds per CPU second of five replicas that nobody asks anything, with heartbeats
-/// every 50 ms.
+/// Returns the simulated seconds per CPU second of five idle replicas with a 50 ms heartbeat.
 #[must_use]
 pub fn idle(seed: u64, span: Span, watched: Watched) -> f64 {
     let plan = idle_plan(seed);
     let end = time::Instant(0) + span;
     let ((), seconds) = match watched {
         Watched::ByAll => {
-            let mut world = judged(plan);
+            let mut world = checked_world(plan);
             seconds_of(|| world.run_until(end))
         }
         Watched::ByNobody => {
@@ -175,7 +174,7 @@ pub fn idle(seed: u64, span: Span, watched: Watched) -> f64 {
     float(span.0) / 1e9 / seconds
 }
 
-/// The hosts that ping each other lend their clocks and delays; nothing is lost, copied or damaged.
+/// Returns a fault-free plan with the message latencies of the ping benchmark.
 fn idle_plan(seed: u64) -> Plan {
     let pinging = pinging::plan(seed);
     let knobs = Knobs {
@@ -207,12 +206,13 @@ fn idle_plan(seed: u64) -> Plan {
     }
 }
 
-/// CPU seconds that a copy of a run takes after so many client operations: the world with its
-/// replicas and disks, every checker and the history. The copy is dropped within that time. The run
-/// is one of the scenario, without an end to its workload.
+/// Returns the CPU seconds to copy and drop a run after `operations` client operations.
+///
+/// The copy includes the replicas, the disks, every checker and the history. The scenario's
+/// workload is extended so that it does not end first.
 ///
 /// # Errors
-/// When the run ends before that, or cannot be copied.
+/// Fails if the run ends too early or cannot be copied.
 pub fn copying(
     scenario: &Scenario,
     seed: u64,
@@ -221,11 +221,11 @@ pub fn copying(
 ) -> Result<f64, String> {
     let mut plan = draw(scenario, seed);
     plan.workload.operations = plan.workload.operations.max(2 * operations);
-    let mut world = judged(plan);
+    let mut world = checked_world(plan);
     while world.operations() < u64::from(operations) {
         if !world.advance() {
             return Err(format!(
-                "seed {seed} of {} ends at {} operations",
+                "seed {seed} of {} ends after only {} operations",
                 scenario.name,
                 world.operations()
             ));
@@ -240,8 +240,8 @@ pub fn copying(
     }
 }
 
-/// A world as a run has it.
-fn judged(plan: Plan) -> World<(Court, Option<(Recorder, Teller)>)> {
+/// Returns a world with the instrumentation and checkers of a normal run.
+fn checked_world(plan: Plan) -> World<(Court, Option<(Recorder, Teller)>)> {
     let court = Court::new(
         plan.cluster.replicas,
         subject().reader(),
@@ -283,25 +283,25 @@ mod tests {
     use super::*;
     use synod_scenario::library::Library;
 
-    fn weather() -> Scenario {
+    fn faulty_scenario() -> Scenario {
         Library::open(None, &synod_core::glossary::names())
-            .expect("it is built in")
+            .expect("the built-in library opens")
             .get("safety/weather-5")
-            .expect("it is there")
+            .expect("the scenario loads")
     }
 
     #[test]
-    fn an_idle_cluster_beats_and_nothing_else() {
-        let mut world = judged(idle_plan(1));
+    fn idle_cluster_sends_only_heartbeats() {
+        let mut world = checked_world(idle_plan(1));
         world.run_until(time::Instant(0) + Span::from_secs(2));
         let elected = (world.delivered(), world.accounted_bytes());
         world.run_until(time::Instant(0) + Span::from_secs(12));
-        // Four heartbeats and their answers, 20 times a second.
+        // Expect four heartbeats and four replies, 20 times per second.
         let beats = (world.delivered() - elected.0) / 10;
         assert!((120..=200).contains(&beats), "{beats} messages a second");
         assert!(
             world.accounted_bytes() < 2 * elected.1,
-            "an idle cluster grows"
+            "the memory of an idle cluster must not grow"
         );
         assert!(
             idle(1, Span::from_secs(1), Watched::ByAll) > 0.0
@@ -312,7 +312,7 @@ mod tests {
     #[test]
     fn runs_and_copies_are_measured() {
         assert!(kernel(1, 1_000) > 0.0);
-        assert!(runs(&weather(), 500_000..500_001).expect("it passes") > 0.0);
-        assert!(copying(&weather(), 500_000, 100, 2).expect("it is copied") > 0.0);
+        assert!(runs(&faulty_scenario(), 500_000..500_001).expect("the run passes") > 0.0);
+        assert!(copying(&faulty_scenario(), 500_000, 100, 2).expect("the run can be copied") > 0.0);
     }
 }

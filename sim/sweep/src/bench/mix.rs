@@ -1,4 +1,4 @@
-//! Figures over whole runs of the mix, made by worker processes as a sweep makes them.
+//! Benchmarks of the default suite, run by worker processes as in a sweep.
 
 use std::collections::BTreeMap;
 use std::ops::{ControlFlow, Range};
@@ -13,10 +13,11 @@ use crate::cost::cpu_of_all;
 use crate::pool::{Broken, Place, Pool};
 use crate::settings::{Item, Keep, Settings, Target};
 
-/// What a run must have seen to count as a seed: so many operations, and a fault that took effect.
+/// A run counts towards the seed rate only if it has at least this many client operations and a
+/// fault that took effect.
 const OPERATIONS: u64 = 300;
 
-/// What one measurement saw.
+/// The timings and results of one pass over the seeds.
 #[derive(Default)]
 struct Sample {
     wall: Duration,
@@ -24,10 +25,11 @@ struct Sample {
     records: Vec<RunRecord>,
 }
 
-/// Measures so many times over these seeds. `place` opens a place of work.
+/// Runs `seeds` `times` times with one worker and with two. `place` provides the workers, and
+/// `progress` is called after every run.
 ///
 /// # Errors
-/// When the harness itself fails.
+/// Fails if the harness itself fails.
 pub fn measure<'a>(
     times: u64,
     seeds: &Range<u64>,
@@ -37,7 +39,7 @@ pub fn measure<'a>(
     let mut alone = Vec::new();
     let mut speedups = Vec::new();
     for time in 0..times {
-        // The pair changes places each time, so that a machine which gets slower favours neither.
+        // Alternate the order, so that a machine that slows down favours neither.
         let (one, two) = if time % 2 == 0 {
             let one = sample(1, seeds, place, progress)?;
             (one, sample(2, seeds, place, progress)?)
@@ -113,10 +115,10 @@ pub fn measure<'a>(
     ])
 }
 
-/// Per fault kind, the percentage of the runs of these seeds in which it took effect.
+/// Returns, for each fault kind, the percentage of runs in which it took effect.
 ///
 /// # Errors
-/// When the harness itself fails.
+/// Fails if the harness itself fails.
 pub fn kinds<'a>(
     seeds: &Range<u64>,
     place: &mut dyn FnMut() -> Result<Place<'a>, String>,
@@ -139,7 +141,7 @@ fn counts(record: &RunRecord) -> bool {
     record.client_operations >= OPERATIONS && effects(record) > 0
 }
 
-/// Faults that took effect. Messages that overtake each other do so in good weather too.
+/// Returns the number of fault effects. Reordering is excluded, because it needs no fault.
 fn effects(record: &RunRecord) -> u64 {
     record
         .faults
@@ -190,8 +192,7 @@ fn sample<'a>(
         ControlFlow::Continue(())
     })?;
     sample.wall = began.elapsed();
-    // All of it, the coordinator and the start of the worker too, or else what the workers say that
-    // the runs took.
+    // Prefer the total that includes the coordinator and worker startup to the sum over jobs.
     let spent = cpu
         .zip(cpu_of_all())
         .map_or(Duration::from_nanos(jobs_ns), |(before, after)| {
@@ -212,11 +213,11 @@ mod tests {
     use crate::fake::{Behaviour, Fake};
 
     #[test]
-    fn every_figure_has_its_measurements() {
+    fn every_figure_has_one_sample_per_round() {
         let mut runs = 0;
         let mut open = || Ok(Place::Here(Box::leak(Box::new(Fake::new(Behaviour::Pass)))));
-        let figures =
-            measure(3, &(500_000..500_010), &mut open, &mut || runs += 1).expect("it works");
+        let figures = measure(3, &(500_000..500_010), &mut open, &mut || runs += 1)
+            .expect("the harness does not fail");
         assert!(
             figures.iter().all(|figure| figure.runs == 3
                 && figure.min <= figure.median
@@ -227,14 +228,14 @@ mod tests {
         let messages = figures
             .iter()
             .find(|figure| figure.name == "messages of a run")
-            .expect("it is there");
+            .expect("the figure exists");
         assert_eq!(messages.median, 500_004.5);
-        let kinds = kinds(&(500_000..500_010), &mut open).expect("it works");
+        let kinds = kinds(&(500_000..500_010), &mut open).expect("the harness does not fail");
         assert_eq!(kinds.len(), Effect::ALL.len());
     }
 
     #[test]
-    fn a_seed_counts_with_operations_and_a_fault() {
+    fn run_counts_only_with_enough_operations_and_a_fault() {
         let record = |operations, faults: &[(&str, u64)]| RunRecord {
             client_operations: operations,
             faults: faults
@@ -247,7 +248,7 @@ mod tests {
         assert!(!counts(&record(299, &[("kill", 1)])));
         assert!(
             !counts(&record(300, &[("reorder", 5)])),
-            "no fault brings messages out of order"
+            "reordering is not a fault"
         );
     }
 }

@@ -1,7 +1,9 @@
-//! Figures of speed: how each is measured. How much of what is measured is the caller's to say.
+//! The measurements of `synod bench`. The caller chooses their sizes.
 //!
-//! [`alone`] measures one thread at work: the kernel, a cluster under faults, an idle one, copies.
-//! [`mix`] measures whole sweeps of the mix, with worker processes.
+//! [`alone`] measures a single thread: the bare simulator, a cluster under faults, an idle cluster,
+//! and copying a run. [`mix`] measures sweeps of the default suite with worker processes.
+//!
+//! `cargo xtask` looks figures up by name, so a figure's name is part of the output format.
 
 pub mod alone;
 pub mod mix;

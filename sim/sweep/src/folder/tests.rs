@@ -8,39 +8,54 @@ use crate::seeds::Seeds;
 
 #[cfg(unix)]
 #[test]
-fn a_folder_holds_the_lines_of_its_own_sweep_alone() {
-    let place = tempfile::tempdir().expect("a folder");
+fn folder_never_mixes_results_of_two_sweeps() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
     let [old, new] =
         ["old", "new"].map(|name| info(&[name], Seeds { start: 0, end: 9 }, None, None));
-    let mut first = Folder::create(path, &old).expect("writes");
+    let mut first = Folder::create(path, &old).expect("the write succeeds");
     let line = lost::line("old", 0, synod_check::verdict::CRASH, String::new());
     first
         .add(&line)
         .and_then(|()| first.flush())
-        .expect("writes");
-    // As a sweep that begins does.
-    let same = fs::read(path.join(RUN)).expect("reads");
-    put(&path.join(RUN), same).expect("writes");
+        .expect("the write succeeds");
+    // Replacing `run.json` must not release the lock.
+    let same = fs::read(path.join(RUN)).expect("the read succeeds");
+    put(&path.join(RUN), same).expect("the write succeeds");
     let taken = Folder::create(path, &new)
         .err()
-        .expect("the first one writes there");
+        .expect("the first sweep holds the lock");
     assert_eq!(taken.kind(), io::ErrorKind::WouldBlock);
     assert_eq!(
         (read_info(path), read_results(path)),
         (Ok(old), Ok(vec![line]))
     );
     drop(first);
-    // The next one ends when it is about to say what it sweeps.
-    fs::create_dir(path.join("run.json.part")).expect("writes");
+    // Make the second sweep fail just before it replaces `run.json`.
+    fs::create_dir(path.join("run.json.part")).expect("the write succeeds");
     assert!(Folder::create(path, &new).is_err());
     assert_eq!(read_results(path), Ok(Vec::new()));
 }
 
 #[test]
-fn what_an_engine_does_not_show_is_not_judged() {
+fn tracking_key_keeps_its_released_wording() {
+    let mut info = info(&[], Seeds { start: 0, end: 9 }, None, None);
+    info.settings.bug = Some("b".to_owned());
+    info.settings.only = synod_check::checkers::jury::Jury::only(["answers"]);
+    info.settings.judges = Some(Judges::Client);
+    assert_eq!(
+        info.tracking_key(),
+        "the mix with b planted, judged by answers alone, judged by what clients see, seeds 0..9"
+    );
+}
+
+#[test]
+fn checks_that_lack_instrumentation_are_listed() {
     let mut info = info(&["a"], Seeds { start: 0, end: 9 }, None, None);
-    assert!(info.unjudged().is_empty(), "the engine shows all");
+    assert!(
+        info.unjudged().is_empty(),
+        "the engine is fully instrumented"
+    );
     info.settings.subject = Some("abd".to_owned());
     let unjudged = info.unjudged();
     let lacks = |check| unjudged.get(check).map(String::as_str);
@@ -49,22 +64,25 @@ fn what_an_engine_does_not_show_is_not_judged() {
         [Some("facts"), Some("media"), Some("media"), None]
     );
     info.settings.judges = Some(Judges::Client);
-    assert!(info.unjudged().is_empty(), "nobody asked for them");
+    assert!(info.unjudged().is_empty(), "white-box checks are disabled");
 }
 
 #[test]
-fn a_sweep_removes_nothing_that_it_is_to_make() {
-    let place = tempfile::tempdir().expect("a folder");
+fn new_sweep_does_not_delete_its_own_input() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
     let seeds = Seeds { start: 0, end: 1 };
-    drop(Folder::create(path, &info(&["a"], seeds, None, None)).expect("writes"));
+    drop(Folder::create(path, &info(&["a"], seeds, None, None)).expect("the write succeeds"));
     let repro = of_failure(path, "a-1").join(REPRO);
-    fs::create_dir_all(of_failure(path, "a-1")).expect("writes");
-    fs::write(&repro, "").expect("writes");
+    fs::create_dir_all(of_failure(path, "a-1")).expect("the write succeeds");
+    fs::write(&repro, "").expect("the write succeeds");
     for given in [&repro, path] {
         let given = given.display().to_string();
         let refused = Folder::create(path, &info(&[&given], seeds, None, None));
-        let refused = refused.err().expect("it would go").to_string();
+        let refused = refused
+            .err()
+            .expect("the input would be deleted")
+            .to_string();
         assert!(
             refused.starts_with(&given) && refused.contains("--out"),
             "{refused}"
@@ -74,21 +92,21 @@ fn a_sweep_removes_nothing_that_it_is_to_make() {
 }
 
 #[test]
-fn a_sweep_writes_over_nothing_of_somebody_elses() {
-    let place = tempfile::tempdir().expect("a folder");
+fn new_sweep_does_not_overwrite_unrelated_files() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
     let notes = place.path().join("summary.md");
-    fs::write(&notes, "# Notes").expect("writes");
+    fs::write(&notes, "# Notes").expect("the write succeeds");
     let info = info(&["a"], Seeds { start: 0, end: 1 }, None, None);
     let create = || Folder::create(place.path(), &info);
-    let refused = create().err().expect("they would go");
+    let refused = create().err().expect("the notes would be overwritten");
     assert!(is_refused(&refused), "{refused}");
-    fs::remove_file(notes).expect("it is there");
+    fs::remove_file(notes).expect("the file exists");
     assert!(create().is_ok());
 }
 
 #[test]
-fn a_resumed_sweep_may_end_suddenly_at_any_moment() {
-    let place = tempfile::tempdir().expect("a folder");
+fn resumed_sweep_survives_a_crash_at_any_point() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
     let path = place.path();
     let all: Vec<ResultLine> = (0..6)
         .map(|seed| lost::line("a", seed, synod_check::verdict::CRASH, String::new()))
@@ -96,38 +114,38 @@ fn a_resumed_sweep_may_end_suddenly_at_any_moment() {
     let text = |lines: &[ResultLine]| -> String {
         lines.iter().map(|line| line.to_json() + "\n").collect()
     };
-    // An end left a gap: 0, 1 and 4 are known.
+    // The interrupted sweep left a gap: only seeds 0, 1 and 4 finished.
     let old = [all[0].clone(), all[1].clone(), all[4].clone()];
     let info = info(&["a"], Seeds { start: 0, end: 6 }, None, None);
-    drop(Folder::create(path, &info).expect("writes"));
-    fs::write(path.join(RESULTS), text(&old)).expect("writes");
+    drop(Folder::create(path, &info).expect("the write succeeds"));
+    fs::write(path.join(RESULTS), text(&old)).expect("the write succeeds");
     let seeds = || {
-        let lines = read_results(path).expect("reads");
+        let lines = read_results(path).expect("the read succeeds");
         let seeds = lines.iter().map(|line| line.record.seed);
         seeds.collect::<Vec<u64>>()
     };
-    let known = || results(path, &info).expect("reads");
-    let mut folder = Folder::resume(path, known()).expect("writes");
+    let known = || results(path, &info).expect("the read succeeds");
+    let mut folder = Folder::resume(path, known()).expect("the write succeeds");
     assert_eq!(seeds(), [0, 1, 4]);
     for line in &all[..3] {
-        folder.add(line).expect("writes");
+        folder.add(line).expect("the write succeeds");
     }
-    folder.flush().expect("writes");
+    folder.flush().expect("the write succeeds");
     drop(folder);
     assert_eq!(seeds(), [0, 1, 2, 4]);
     let before = known();
-    let mut folder = Folder::resume(path, known()).expect("writes");
+    let mut folder = Folder::resume(path, known()).expect("the write succeeds");
     assert_eq!(seeds(), [0, 1, 2, 4]);
-    assert_eq!(before.count(), 4, "whoever reads them goes on");
+    assert_eq!(before.count(), 4, "an open reader stays valid");
     for line in &all {
-        folder.add(line).expect("writes");
-        folder.flush().expect("writes");
+        folder.add(line).expect("the write succeeds");
+        folder.flush().expect("the write succeeds");
     }
-    folder.settle().expect("writes");
+    folder.commit_results().expect("the write succeeds");
     drop(folder);
     assert!(!path.join(BESIDE).exists());
     assert_eq!(
-        fs::read_to_string(path.join(RESULTS)).expect("reads"),
+        fs::read_to_string(path.join(RESULTS)).expect("the read succeeds"),
         text(&all)
     );
 }

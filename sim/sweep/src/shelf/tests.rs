@@ -1,4 +1,4 @@
-//! What a sweep gets of the scenarios that it names, and what it is refused.
+//! Tests of scenario selection, reproducer metadata and the detection of edited scenarios.
 
 use synod_reports::record::Verdict;
 
@@ -7,9 +7,9 @@ use crate::job::{Report, execute};
 use crate::settings::{Item, Keep};
 
 #[test]
-fn checks_that_cannot_judge_are_refused() {
+fn unknown_and_unavailable_checks_are_rejected() {
     let refused = |judges, name: &str| {
-        check_jury(&Settings {
+        validate_check_filter(&Settings {
             judges: Some(judges),
             only: Jury::only([name]),
             ..Settings::default()
@@ -17,7 +17,7 @@ fn checks_that_cannot_judge_are_refused() {
     };
     let message = refused(Judges::All, "agrement").unwrap_err();
     assert!(
-        message.contains("no check is called `agrement`")
+        message.contains("unknown check `agrement`")
             && message.contains("agreement, answers, ballots"),
         "{message}"
     );
@@ -25,21 +25,21 @@ fn checks_that_cannot_judge_are_refused() {
     assert!(
         refused(Judges::Client, "contract")
             .unwrap_err()
-            .contains("what no client sees")
+            .contains("not a black-box check")
     );
     assert_eq!(refused(Judges::Client, "exactly-once"), Ok(()));
 }
 
 #[test]
-fn a_reproducer_carries_its_judges() {
+fn reproducer_records_its_check_scope() {
     let settings = Settings {
         scenarios: vec!["smoke/healthy-3".to_owned()],
         ..Settings::default()
     };
-    let mut source = open(&settings).expect("it is there");
+    let mut source = open(&settings).expect("the scenario loads");
     let target = Target::Scenario("smoke/healthy-3".to_owned(), 4);
-    let plan = source.plan(&target).expect("it can be drawn").plan;
-    let folder = tempfile::tempdir().expect("a folder");
+    let plan = source.plan(&target).expect("the scenario has a plan").plan;
+    let folder = tempfile::tempdir().expect("a temporary folder is available");
     let file = folder.path().join("repro.toml");
     for judges in [Judges::Client, Judges::All] {
         let own = Origin {
@@ -47,23 +47,32 @@ fn a_reproducer_carries_its_judges() {
             judges,
             ..Origin::default()
         };
-        std::fs::write(&file, source.pin(&plan, &own)).expect("writes");
+        std::fs::write(&file, source.pin(&plan, &own)).expect("the write succeeds");
         let target = Target::Repro(file.display().to_string());
-        let mut source = open(&Settings::default()).expect("nothing is named");
-        let planned = source.plan(&target).expect("it can be read");
+        let mut source = open(&Settings::default()).expect("default settings are valid");
+        let planned = source.plan(&target).expect("the file is valid");
         assert_eq!(planned.judges.unwrap_or_default(), judges);
-        assert_eq!(planned.origin.expect("it has one").judges, judges);
+        assert_eq!(
+            planned.origin.expect("a reproducer has metadata").judges,
+            judges
+        );
     }
-    let text = std::fs::read_to_string(&file).expect("reads");
+    let text = std::fs::read_to_string(&file).expect("the read succeeds");
     let text = text.replace("[repro]", "[repro]\nchecks = \"nobody\"");
-    std::fs::write(&file, text).expect("writes");
+    std::fs::write(&file, text).expect("the write succeeds");
     let target = Target::Repro(file.display().to_string());
-    let refused = open(&Settings::default()).expect("as before").plan(&target);
-    assert!(refused.expect_err("nobody judges").contains("nobody"));
+    let refused = open(&Settings::default())
+        .expect("default settings are valid")
+        .plan(&target);
+    assert!(
+        refused
+            .expect_err("the scope is invalid")
+            .contains("nobody")
+    );
 }
 
 #[test]
-fn a_longer_run_comes_back_from_its_reproducer() {
+fn reproducer_of_a_longer_run_replays_exactly() {
     let run = |set: &[&str], target: &Target| {
         let settings = Settings {
             scenarios: vec!["safety/weather-3".to_owned()],
@@ -75,8 +84,8 @@ fn a_longer_run_comes_back_from_its_reproducer() {
             target: target.clone(),
             keep: Keep::Everything,
         };
-        let mut source = open(&settings).expect("it is there");
-        execute(source.as_mut(), &settings, &item, &mut |_| {}).expect("it can be run")
+        let mut source = open(&settings).expect("the scenario loads");
+        execute(source.as_mut(), &settings, &item, &mut |_| {}).expect("the job runs")
     };
     let target = Target::Scenario("safety/weather-3".to_owned(), 4);
     let [once, thrice] = [&[][..], &["longer=3"]].map(|set| run(set, &target));
@@ -94,10 +103,10 @@ fn a_longer_run_comes_back_from_its_reproducer() {
         (2.0..=3.5).contains(&(longer / seconds)),
         "{seconds}, {longer}"
     );
-    let folder = tempfile::tempdir().expect("a folder");
+    let folder = tempfile::tempdir().expect("a temporary folder is available");
     let file = folder.path().join("repro.toml");
-    let repro = thrice.repro.as_ref().expect("was kept");
-    std::fs::write(&file, repro).expect("writes");
+    let repro = thrice.repro.as_ref().expect("the reproducer was requested");
+    std::fs::write(&file, repro).expect("the write succeeds");
     let target = Target::Repro(file.display().to_string());
     let again = run(&[], &target);
     // A reproducer has no counts for the entries of the scenario that it was drawn from.
@@ -108,29 +117,32 @@ fn a_longer_run_comes_back_from_its_reproducer() {
         .faults
         .retain(|key, _| !synod_reports::FaultEntry::is_key(key));
     assert_eq!(again.line, line);
-    let had = again.origin.expect("it has one");
-    assert_eq!(had.digest, thrice.line.record.digest);
-    assert!(!had.edited);
+    let origin = again.origin.expect("a reproducer has metadata");
+    assert_eq!(origin.digest, thrice.line.record.digest);
+    assert!(!origin.edited);
     for (part, edited) in [
         ("[workload]\n", "[workload]\nidle = [\"c2\"]\n"),
         ("[repro]\n", "[repro]\nbug = \"commit-on-nack\"\n"),
     ] {
         assert!(repro.contains(part));
-        std::fs::write(&file, repro.replace(part, edited)).expect("writes");
-        let mut source = open(&Settings::default()).expect("nothing is named");
-        let planned = source.plan(&target).expect("it can be read");
-        assert!(planned.origin.expect("it has one").edited, "{edited}");
+        std::fs::write(&file, repro.replace(part, edited)).expect("the write succeeds");
+        let mut source = open(&Settings::default()).expect("default settings are valid");
+        let planned = source.plan(&target).expect("the file is valid");
+        assert!(
+            planned.origin.expect("a reproducer has metadata").edited,
+            "{edited}"
+        );
     }
 }
 
 #[test]
-fn what_a_bug_does_at_the_start_of_a_fork_counts() {
+fn bug_that_triggers_at_the_start_of_a_fork_is_counted() {
     let settings = Settings {
         scenarios: vec!["safety/weather-5".to_owned()],
         bug: Some("promise-reports-promised-as-accepted".to_owned()),
         ..Settings::default()
     };
-    let mut source = open(&settings).expect("it is there");
+    let mut source = open(&settings).expect("the scenario loads");
     let mut failed = 0;
     for seed in 1_000_010..1_000_022 {
         let item = Item {
@@ -139,8 +151,8 @@ fn what_a_bug_does_at_the_start_of_a_fork_counts() {
             keep: Keep::Line,
         };
         let report = execute(source.as_mut(), &settings, &item, &mut |_| {});
-        let record = report.expect("it can be run").line.record;
-        let (_, triggered) = record.bug.expect("it is planted");
+        let record = report.expect("the job runs").line.record;
+        let (_, triggered) = record.bug.expect("a bug is injected");
         failed += u64::from(record.verdict.is_failure());
         assert!(
             triggered > 0 || record.verdict == Verdict::Pass,
@@ -151,17 +163,17 @@ fn what_a_bug_does_at_the_start_of_a_fork_counts() {
 }
 
 #[test]
-fn an_edited_scenario_is_another() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn edited_scenario_is_detected() {
+    let folder = tempfile::tempdir().expect("a temporary folder is available");
     let file = folder.path().join("x.toml");
     let text = "format = 1\ntitle = \"x\"\nwhy = \"y\"\n[network]\nloss = \"1%\"\n[workload]\n";
-    std::fs::write(&file, text).expect("writes");
+    std::fs::write(&file, text).expect("the write succeeds");
     let settings = Settings {
         scenarios: vec![file.display().to_string()],
         ..Settings::default()
     };
     let began = Settings {
-        hashes: select(&settings).expect("it can be read").hashes,
+        hashes: select(&settings).expect("the file is valid").hashes,
         ..settings.clone()
     };
     assert_eq!(check_unchanged(&began), Ok(()));
@@ -170,24 +182,31 @@ fn an_edited_scenario_is_another() {
         ..began.clone()
     };
     assert!(check_unchanged(&overridden).is_err());
-    std::fs::write(&file, text.replace("1%", "2%")).expect("writes");
-    let refused = check_unchanged(&began).expect_err("it was edited");
+    std::fs::write(&file, text.replace("\"y\"", "\"reworded\" # comment"))
+        .expect("the write succeeds");
+    assert_eq!(check_unchanged(&began), Ok(()));
+    std::fs::write(&file, text.replace("1%", "2%")).expect("the write succeeds");
+    let refused = check_unchanged(&began).expect_err("the scenario was edited");
     assert!(
         refused.contains("was edited since the sweep began"),
         "{refused}"
     );
-    assert!(open(&began).is_err(), "a worker that comes later");
+    assert!(
+        open(&began).is_err(),
+        "a worker that starts after the edit must refuse"
+    );
     assert!(open(&settings).is_ok());
 }
 
 #[test]
-fn every_file_that_is_named_is_run_whatever_it_is_called() {
-    let place = tempfile::tempdir().expect("a folder");
+fn files_with_the_same_scenario_name_are_all_selected() {
+    let place = tempfile::tempdir().expect("a temporary folder is available");
     let text = "format = 1\ntitle = \"x\"\nwhy = \"y\"\n[workload]\n";
     let files = ["a/same/x.toml", "b/same/x.toml"].map(|file| place.path().join(file));
     for file in &files {
-        std::fs::create_dir_all(file.parent().expect("a folder")).expect("writes");
-        std::fs::write(file, text).expect("writes");
+        std::fs::create_dir_all(file.parent().expect("the file has a parent"))
+            .expect("the write succeeds");
+        std::fs::write(file, text).expect("the write succeeds");
     }
     let selected = |given: &[&Path]| {
         let settings = Settings {
@@ -197,11 +216,11 @@ fn every_file_that_is_named_is_run_whatever_it_is_called() {
                 .collect(),
             ..Settings::default()
         };
-        let selection = select(&settings).expect("they can be read");
-        let mut source = open(&settings).expect("they can be read");
+        let selection = select(&settings).expect("the files are valid");
+        let mut source = open(&settings).expect("the files are valid");
         for name in &selection.names {
             let plan = source.plan(&Target::Scenario(name.clone(), 0));
-            assert_eq!(plan.expect("it is there").plan.scenario, *name);
+            assert_eq!(plan.expect("the scenario loads").plan.scenario, *name);
         }
         selection.names
     };
@@ -222,11 +241,11 @@ fn of(subject: &str, scenarios: &[&str]) -> Result<Selection, String> {
 }
 
 #[test]
-fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
+fn scenarios_that_need_unsupported_features_are_skipped() {
     let [ours, abd] =
-        ["synod", "abd"].map(|subject| of(subject, &[]).expect("the library is right").names);
+        ["synod", "abd"].map(|subject| of(subject, &[]).expect("the default suite loads").names);
     let missing: Vec<&String> = ours.iter().filter(|name| !abd.contains(name)).collect();
-    let unread = [
+    let skipped = [
         "liveness/chosen-by-the-dead",
         "liveness/deaf-source",
         "liveness/far-behind",
@@ -250,13 +269,14 @@ fn a_script_that_rests_on_what_a_subject_lacks_is_left_out() {
         "storage/rot-behind-overruled-votes",
         "storage/tight-disks",
     ];
-    assert_eq!(missing, unread);
-    let refused = of("abd", &["smoke/healthy-3"]).expect_err("its script swaps and deletes");
-    assert!(refused.contains("`abd` does not have"), "{refused}");
+    assert_eq!(missing, skipped);
+    let refused =
+        of("abd", &["smoke/healthy-3"]).expect_err("the script uses operations that ABD lacks");
+    assert!(refused.contains("`abd` does not support"), "{refused}");
 }
 
 #[test]
-fn a_bug_is_planted_in_the_subject_that_it_is_of() {
+fn bug_must_belong_to_the_scenarios_subject() {
     let with = |scenario: &str, subject: Option<&str>| {
         let settings = Settings {
             bug: Some("accept-below-promise".to_owned()),
@@ -269,21 +289,21 @@ fn a_bug_is_planted_in_the_subject_that_it_is_of() {
     };
     let (own, naive) = ("smoke/healthy-3", "negative/primary-copy-partition");
     assert!(with(own, None).is_ok());
-    let refused = with(naive, None).expect_err("it is of another subject");
+    let refused = with(naive, None).expect_err("the bug belongs to another subject");
     assert!(
-        refused.contains("is of `primary_copy`, in which there is no `accept-below-promise`"),
+        refused.contains("runs on `primary_copy`, which has no bug `accept-below-promise`"),
         "{refused}"
     );
     assert!(with(naive, Some(default_subject())).is_ok());
-    let folder = with("negative", None).expect_err("all of them are");
-    assert!(folder.contains("is of `primary_copy`"), "{folder}");
+    let folder = with("negative", None).expect_err("no scenario of the folder applies");
+    assert!(folder.contains("runs on `primary_copy`"), "{folder}");
 }
 
 #[test]
-fn milestones_that_a_subject_cannot_show_are_not_asked_for() {
+fn unobservable_milestones_are_not_required() {
     let asked = |subject| {
         of(subject, &["safety/weather-3"])
-            .expect("it is there")
+            .expect("the scenario loads")
             .demands["safety/weather-3"]
             .milestones
             .clone()
