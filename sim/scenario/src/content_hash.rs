@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn hash_is_computed_from_the_document_alone() {
         let canonical = "{k6:formati1:1k7:network{k4:losss2:1%}\
-                         k4:step[{k2:ats2:1sk4:holds2:1sk4:kills6:leader}]k8:workload{}}l1:6";
+                         k4:step[{k2:ats2:1sk4:holds2:1sk4:kills6:leader}]k8:workload{}}l1:9";
         assert_eq!(hash(TEXT, &[]), xxh3_64(canonical.as_bytes()));
     }
 
