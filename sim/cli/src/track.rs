@@ -104,7 +104,7 @@ fn sweep_key(info: &RunInfo) -> String {
         // The rest of the key has only the number of scenarios.
         several => format!(" ({})", several.join(", ")),
     };
-    info.title() + &scenarios + &options_of(&info.settings)
+    info.tracking_key() + &scenarios + &options_of(&info.settings)
 }
 
 /// Reads the lines of the file; a missing file has none.
