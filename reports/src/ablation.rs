@@ -1,25 +1,27 @@
-//! What the detections of a planted bug owe to single checks and kinds of faults.
+//! The results of an ablation study: which checks and faults an injected bug's detections need.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// Of one bug.
+/// The ablation results for one injected bug.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Ablation {
-    /// Detections that were looked into.
+    /// The number of detections that were examined.
     pub detections: u64,
-    /// Check: its part in them. A check that has none is there as well.
+    /// The contribution of each check, including checks that contribute nothing.
     pub checks: BTreeMap<String, Part>,
-    /// Kind of fault, or rate of the weather, that was planned in some of them: its part.
+    /// The contribution of each kind of fault, or background network fault, that was planned in
+    /// at least one detection.
     pub faults: BTreeMap<String, Part>,
 }
 
-/// The part that something has in a bug's detections.
+/// The contribution of one check or fault to a bug's detections.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Part {
-    /// A check: how many it makes when nobody else judges. A fault: in how many it was planned.
+    /// For a check, the detections that it makes as the only enabled check. For a fault, the
+    /// detections whose plan contains it.
     pub present: u64,
-    /// How many are none without it.
+    /// The detections that disappear when the check or fault is removed.
     pub needed: u64,
 }

@@ -1,8 +1,8 @@
-//! What the harness' parts are worth, by the bugs that only they find: a table each of checks, faults,
-//! scenarios and strategies, and the matrix of bugs and checks.
+//! Renders an ablation study: the checks that detect each injected bug, and the bugs that depend on
+//! each check, fault, scenario and strategy.
 //!
-//! All of it is about the detections of one hunt. Other seeds may find a bug without what these needed, the
-//! sooner the fewer they are: so each bug is named with their number.
+//! The tables describe the detections of one hunt. Other seeds may detect a bug by other means,
+//! especially if it had few detections, so each bug is listed with its number of detections.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,20 +11,20 @@ use crate::hunt::{HuntRow, Share};
 use crate::markdown_escape::{markdown_text, text_table};
 use crate::table;
 
-/// What a part of the harness does for all bugs together.
-struct Worth {
+/// The value of one check, fault, scenario or strategy across all bugs.
+struct Contribution {
     name: String,
     present: usize,
     needed: Vec<String>,
 }
 
-/// All tables, for a terminal.
+/// Renders all tables for a terminal.
 #[must_use]
 pub fn text(rows: &[HuntRow]) -> String {
     render(rows, table::plain, str::to_owned)
 }
 
-/// All tables, as Markdown.
+/// Renders all tables as Markdown.
 #[must_use]
 pub fn markdown(rows: &[HuntRow]) -> String {
     render(rows, text_table, markdown_text)
@@ -35,72 +35,75 @@ fn render(
     table: fn(&[&str], &[Vec<String>]) -> String,
     escape: fn(&str) -> String,
 ) -> String {
-    let checks = worth(rows, |ablation| &ablation.checks);
-    let faults = worth(rows, |ablation| &ablation.faults);
+    let checks = contribution(rows, |ablation| &ablation.checks);
+    let faults = contribution(rows, |ablation| &ablation.faults);
     let scenarios = shares(rows, |row| &row.scenarios);
     let strategies = shares(rows, |row| &row.strategies);
-    let shown = |worths: &[Worth]| -> Vec<Vec<String>> {
-        let row = |worth: &Worth| {
+    let shown = |contributions: &[Contribution]| -> Vec<Vec<String>> {
+        let row = |contribution: &Contribution| {
             vec![
-                worth.name.clone(),
-                worth.present.to_string(),
-                worth.needed.len().to_string(),
-                worth.needed.join(", "),
+                contribution.name.clone(),
+                contribution.present.to_string(),
+                contribution.needed.len().to_string(),
+                contribution.needed.join(", "),
             ]
         };
-        worths.iter().map(row).collect()
+        contributions.iter().map(row).collect()
     };
-    let needing = "bugs whose detections all need it (how many)";
+    let needing = "bugs that need it (detections)";
     let found: Vec<Vec<String>> = rows.iter().filter_map(found_by).collect();
     let mut out = [
-        table(&["bug", "detections", "made by each check alone"], &found),
         table(
-            &["check", "bugs it finds alone", "needed by", needing],
+            &["bug", "detections", "detections by each check alone"],
+            &found,
+        ),
+        table(
+            &["check", "bugs it detects alone", "needed by", needing],
             &shown(&checks),
         ),
         table(
-            &["fault", "bugs it was there for", "needed by", needing],
+            &["fault", "bugs detected with it", "needed by", needing],
             &shown(&faults),
         ),
         table(
             &[
                 "scenario",
-                "bugs found in it",
+                "bugs detected in it",
                 "needed by",
-                "bugs found in no other",
+                "bugs detected only in it",
             ],
             &shown(&scenarios),
         ),
         table(
             &[
                 "strategy",
-                "bugs found with it",
+                "bugs detected with it",
                 "needed by",
-                "bugs found with no other",
+                "bugs detected only with it",
             ],
             &shown(&strategies),
         ),
     ]
     .join("\n");
-    for (what, worths) in [
+    for (component, contributions) in [
         ("checks", checks),
         ("faults", faults),
         ("scenarios", scenarios),
         ("strategies", strategies),
     ] {
-        let idle: Vec<String> = worths
+        let idle: Vec<String> = contributions
             .into_iter()
-            .filter(|worth| worth.needed.is_empty())
-            .map(|worth| escape(&worth.name))
+            .filter(|contribution| contribution.needed.is_empty())
+            .map(|contribution| escape(&contribution.name))
             .collect();
         if !idle.is_empty() {
-            out += &format!("\n{what} that no bug of these needs: {}\n", idle.join(", "));
+            out += &format!("\n{component} that no bug needs: {}\n", idle.join(", "));
         }
     }
     out
 }
 
-/// A bug's row in the matrix of bugs and checks.
+/// Returns a bug's row in the table of detections by check.
 fn found_by(row: &HuntRow) -> Option<Vec<String>> {
     let ablation = row.ablation.as_ref()?;
     let mut checks: Vec<(&String, u64)> = ablation
@@ -121,7 +124,10 @@ fn found_by(row: &HuntRow) -> Option<Vec<String>> {
     ])
 }
 
-fn worth(rows: &[HuntRow], parts: fn(&Ablation) -> &BTreeMap<String, Part>) -> Vec<Worth> {
+fn contribution(
+    rows: &[HuntRow],
+    parts: fn(&Ablation) -> &BTreeMap<String, Part>,
+) -> Vec<Contribution> {
     let ablations: Vec<(&String, &Ablation)> = rows
         .iter()
         .filter_map(|row| row.ablation.as_ref().map(|ablation| (&row.bug, ablation)))
@@ -141,23 +147,25 @@ fn worth(rows: &[HuntRow], parts: fn(&Ablation) -> &BTreeMap<String, Part>) -> V
         let needs = |(bug, detections, part): &(&String, u64, Part)| {
             (part.needed == *detections && *detections > 0).then(|| format!("{bug} ({detections})"))
         };
-        Worth {
+        Contribution {
             name: name.clone(),
             present: some.iter().filter(|(_, _, part)| part.present > 0).count(),
             needed: some.iter().filter_map(needs).collect(),
         }
     };
-    let mut worths: Vec<Worth> = names.into_iter().map(of).collect();
-    worths.sort_by_key(|worth| std::cmp::Reverse((worth.needed.len(), worth.present)));
-    worths
+    let mut contributions: Vec<Contribution> = names.into_iter().map(of).collect();
+    contributions.sort_by_key(|contribution| {
+        std::cmp::Reverse((contribution.needed.len(), contribution.present))
+    });
+    contributions
 }
 
-/// Of what each run has one: a scenario, a strategy.
-fn shares(rows: &[HuntRow], shares: fn(&HuntRow) -> &BTreeMap<String, Share>) -> Vec<Worth> {
+/// Evaluates a property of which each run has exactly one value: its scenario or its strategy.
+fn shares(rows: &[HuntRow], shares: fn(&HuntRow) -> &BTreeMap<String, Share>) -> Vec<Contribution> {
     let names: BTreeSet<&String> = rows.iter().flat_map(|row| shares(row).keys()).collect();
     let found =
         |row: &HuntRow, name: &String| shares(row).get(name).map_or(0, |share| share.detections);
-    let of = |name: &String| Worth {
+    let of = |name: &String| Contribution {
         name: name.clone(),
         present: rows.iter().filter(|row| found(row, name) > 0).count(),
         needed: rows
@@ -166,9 +174,11 @@ fn shares(rows: &[HuntRow], shares: fn(&HuntRow) -> &BTreeMap<String, Share>) ->
             .map(|row| format!("{} ({})", row.bug, row.detections))
             .collect(),
     };
-    let mut worths: Vec<Worth> = names.into_iter().map(of).collect();
-    worths.sort_by_key(|worth| std::cmp::Reverse((worth.needed.len(), worth.present)));
-    worths
+    let mut contributions: Vec<Contribution> = names.into_iter().map(of).collect();
+    contributions.sort_by_key(|contribution| {
+        std::cmp::Reverse((contribution.needed.len(), contribution.present))
+    });
+    contributions
 }
 
 #[cfg(test)]
@@ -216,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bug_needs_what_all_its_detections_need() {
+    fn bug_needs_a_component_if_all_its_detections_do() {
         let rows = [
             row(
                 "lies",
@@ -229,7 +239,7 @@ mod tests {
                 &[("kill", 3, 3)],
             ),
         ];
-        let told = markdown(&rows);
+        let report = markdown(&rows);
         for line in [
             "| lies | 4 | ghost 4 |",
             "| forgets | 4 | ghost 4, prefix 1 |",
@@ -240,11 +250,14 @@ mod tests {
             "| weather | 2 | 2 | lies (4), forgets (4) |",
             "| random | 2 | 2 | lies (4), forgets (4) |",
             "| priorities | 2 | 0 |  |",
-            "checks that no bug of these needs: prefix",
-            "faults that no bug of these needs: pause",
-            "scenarios that no bug of these needs: smoke",
+            "checks that no bug needs: prefix",
+            "faults that no bug needs: pause",
+            "scenarios that no bug needs: smoke",
         ] {
-            assert!(told.lines().any(|told| told == line), "{line}\n{told}");
+            assert!(
+                report.lines().any(|found| found == line),
+                "{line}\n{report}"
+            );
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Counts by name.
+//! A helper for counters keyed by name.
 
 use std::collections::BTreeMap;
 
-/// The count of this name, or a new one.
+/// Returns the counter for `name`, inserting a default if needed. Allocates only on insertion.
 pub(crate) fn entry<'a, Count: Default>(
     counts: &'a mut BTreeMap<String, Count>,
     name: &str,

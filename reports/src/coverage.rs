@@ -1,8 +1,8 @@
-//! What the runs of a sweep came by together, and what none of them did: pairs of faults, messages
-//! by phase and by who got them, coarse states.
+//! The combined coverage of a sweep: pairs of faults, message deliveries by phase and receiver
+//! role, and abstract cluster states.
 //!
-//! All of it is made of what each run's record says, one run after the other and in any order: parts
-//! of a sweep add up to what the whole gives.
+//! Coverage is computed from run records and is independent of their order, so merged shards give
+//! the same result as one sweep.
 
 use std::collections::BTreeMap;
 
@@ -12,60 +12,61 @@ use crate::counts::entry;
 use crate::fault_entry::FaultEntry;
 use crate::record::{Deliveries, RunRecord};
 
-/// More states than this are not kept apart: a sample of them stands for all.
+/// The maximum number of distinct states that are tracked exactly. Beyond it, states are sampled.
 const STATES_MAX: usize = 1 << 20;
 
-/// What the runs came by.
+/// The combined coverage of a sweep's runs.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Coverage {
-    /// Of two kinds of faults, in how many runs both took effect; of a kind with itself, in how many
-    /// it did. Any two that took effect at all are there, under the one that is first by name: two
-    /// with 0 never met.
+    /// For each pair of fault kinds, the number of runs in which both took effect. The outer key is
+    /// the alphabetically first kind. A kind paired with itself counts its own runs. Every pair of
+    /// kinds that took effect at all is listed, so 0 means that they never occurred together.
     pub fault_pairs: BTreeMap<String, BTreeMap<String, u64>>,
-    /// Phase and kind of message: in how many runs a node in each role got one then. Of every phase
-    /// all kinds are there that anybody got at all.
+    /// By phase and message type, the number of runs in which a replica in each role received such
+    /// a message. Every phase lists all message types that were delivered in any phase.
     pub cells: BTreeMap<String, BTreeMap<String, Deliveries>>,
-    /// Coarse states of the replicas.
+    /// Statistics on the abstract cluster states that the runs visited.
     pub states: States,
 }
 
-/// How many coarse states there are, as far as runs tell of them.
+/// Statistics on the abstract cluster states that runs reported.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct States {
-    /// Runs that told of any.
+    /// The number of runs that reported any state.
     pub runs: u64,
-    /// Distinct ones.
+    /// The number of distinct states.
     pub distinct: u64,
-    /// Distinct ones to a thousand runs.
+    /// The number of distinct states per 1,000 runs.
     pub per_thousand_runs: u64,
-    /// Those that one run alone came by.
+    /// The number of states visited by exactly one run.
     pub singletons: u64,
-    /// Those that two runs came by.
+    /// The number of states visited by exactly two runs.
     pub doubletons: u64,
-    /// How many there are at least, seen and unseen, by how many are rare (Chao 1984, bias-corrected):
-    /// `distinct + singletons * (singletons - 1) / (2 * (doubletons + 1))`. Close to `distinct` when
-    /// more runs would show little that is new.
+    /// An estimated lower bound on the number of reachable states (Chao 1984, bias-corrected):
+    /// `distinct + singletons * (singletons - 1) / (2 * (doubletons + 1))`. A value close to
+    /// `distinct` means that more runs would find few new states.
     pub chao1: u64,
-    /// One of so many was looked at and stands for the others; 1 until there are a million.
+    /// The sampling factor: the counts are extrapolated from one in this many states. It is 1 for
+    /// up to 2^20 distinct states.
     pub one_in: u64,
 }
 
-/// Adds up what runs came by.
+/// Accumulates the [`Coverage`] of runs.
 #[derive(Default)]
 pub struct Reached {
     fault_pairs: BTreeMap<String, BTreeMap<String, u64>>,
     cells: BTreeMap<String, BTreeMap<String, Deliveries>>,
-    states: Sample<STATES_MAX>,
-    /// Runs that told of states.
+    states: StateSample<STATES_MAX>,
+    /// The number of runs that reported any state.
     runs: u64,
 }
 
 impl Coverage {
-    /// The pairs of faults that took effect, and never in one run.
+    /// Iterates over the pairs of fault kinds that both took effect, but never in the same run.
     pub fn never_met(&self) -> impl Iterator<Item = (&str, &str)> {
         let pairs = self.fault_pairs.iter().flat_map(|(one, met)| {
             met.iter()
@@ -76,7 +77,7 @@ impl Coverage {
             .map(|(one, other, _)| (one, other))
     }
 
-    /// How many pairs of faults there are.
+    /// Returns the number of pairs of distinct fault kinds that took effect.
     #[must_use]
     pub fn pairs(&self) -> usize {
         let kinds = self.fault_pairs.len();
@@ -106,7 +107,7 @@ impl Reached {
         record.states.iter().for_each(|hash| self.states.add(*hash));
     }
 
-    /// What they add up to.
+    /// Returns the coverage of the runs added so far.
     #[must_use]
     pub fn coverage(&self) -> Coverage {
         let mut fault_pairs = self.fault_pairs.clone();
@@ -128,15 +129,15 @@ impl Reached {
     }
 }
 
-/// In how many runs each state was seen. When there are too many, those alone whose hashes end with
-/// a zero bit more: which these are depends on no order (adaptive sampling, Flajolet 1990).
+/// Counts the runs that visited each state. Above `MOST` states, it keeps only the hashes with one
+/// more trailing zero bit. The sample is independent of order (adaptive sampling, Flajolet 1990).
 #[derive(Default)]
-struct Sample<const MOST: usize> {
+struct StateSample<const MOST: usize> {
     zeros: u32,
     runs: BTreeMap<u32, u32>,
 }
 
-impl<const MOST: usize> Sample<MOST> {
+impl<const MOST: usize> StateSample<MOST> {
     fn add(&mut self, hash: u32) {
         if hash.trailing_zeros() < self.zeros {
             return;
@@ -186,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn faults_that_never_met_are_told() {
+    fn pairs_of_faults_that_never_coincide_are_listed() {
         let mut without = record(&["kill", "pause"], &[]);
         without.faults.insert("clog".to_owned(), 0);
         let pairs = coverage(&[
@@ -240,16 +241,16 @@ mod tests {
     }
 
     #[test]
-    fn rare_states_tell_of_unseen_ones() {
-        let told = coverage(&[
+    fn rare_states_give_an_estimate_of_unseen_states() {
+        let total = coverage(&[
             record(&[], &[1, 2, 3, 4]),
             record(&[], &[2, 3, 5]),
             record(&[], &[3, 6, 7]),
             record(&[], &[]),
         ]);
-        // Five were seen once, one twice, one three times.
+        // Five states occur in one run, one state in two runs, and one state in three runs.
         assert_eq!(
-            told.states,
+            total.states,
             States {
                 runs: 3,
                 distinct: 7,
@@ -264,15 +265,18 @@ mod tests {
     }
 
     #[test]
-    fn of_too_many_states_a_sample_is_kept_whatever_the_order() {
+    fn state_sample_is_independent_of_order() {
         let hashes = (0..10_000_u32).map(|number| number.wrapping_mul(0x9e37_79b9));
-        let told = |hashes: &mut dyn Iterator<Item = u32>| {
-            let mut sample = Sample::<1000>::default();
+        let sampled = |hashes: &mut dyn Iterator<Item = u32>| {
+            let mut sample = StateSample::<1000>::default();
             hashes.for_each(|hash| sample.add(hash));
             sample.states(10)
         };
         let twice = hashes.clone().chain(hashes.clone().rev());
-        let (one, two) = (told(&mut twice.clone()), told(&mut twice.clone().rev()));
+        let (one, two) = (
+            sampled(&mut twice.clone()),
+            sampled(&mut twice.clone().rev()),
+        );
         assert_eq!(one, two);
         assert_eq!(one.one_in, 16);
         assert!((9_000..11_000).contains(&one.distinct), "{}", one.distinct);

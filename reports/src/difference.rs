@@ -1,5 +1,5 @@
-//! The same runs over two subjects or two builds: in how many of them clients would see another
-//! thing, and what they wait and what it costs on both sides.
+//! Compares the same runs on two systems under test or two builds: how many runs differ for
+//! clients, and the latency and cost on each side.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
@@ -10,79 +10,79 @@ use crate::record::{Costs, RunRecord, Service, Verdict};
 use crate::table::{count, grouped, rounded};
 use crate::waits::Collected;
 
-/// A run that came out otherwise.
+/// A run whose verdict or client-visible results differ between the two sides.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Parted {
     /// The scenario.
     pub scenario: String,
     /// The seed.
     pub seed: u64,
-    /// How it ended on each side: a verdict, and the check that failed.
+    /// The outcome on each side: the verdict and any failed check.
     pub ended: [String; 2],
-    /// How far apart the two are: another verdict is farther than any other numbers.
+    /// The size of the difference. It is infinite if the verdicts differ.
     #[serde(skip)]
     distance: f64,
 }
 
-/// One side, all its runs together.
+/// The totals of one side. Times are microseconds of simulated time.
 #[derive(Clone, PartialEq, Debug, Default, Serialize)]
 pub struct Side {
-    /// What it is called.
+    /// The name of the system under test or build.
     pub name: String,
-    /// Runs that passed.
+    /// The number of runs that passed.
     pub passed: u64,
-    /// Operations that were answered.
+    /// The number of answered operations.
     pub answered: u64,
-    /// Of the runs' median answers, the median, in microseconds of simulated time.
+    /// The median, over runs, of a run's median latency.
     pub wait_p50: u64,
-    /// Of the runs' answers that only one in a hundred is slower than, the median.
+    /// The median, over runs, of a run's 99th percentile latency.
     pub wait_p99: u64,
-    /// Of the longest times without any answer, the median.
+    /// The median, over runs, of a run's longest outage (clients wait and none gets a reply).
     pub silence_p50: u64,
-    /// Of these, that one which one run in a hundred exceeds.
+    /// The 99th percentile, over runs, of a run's longest outage.
     pub silence_p99: u64,
-    /// Of the first answers after the heal, the median.
+    /// The median latency of each client's first write after the heal.
     pub recovery_p50: u64,
-    /// Of these, that one which one in a hundred exceeds.
+    /// The 99th percentile latency of each client's first write after the heal.
     pub recovery_p99: u64,
-    /// Messages between replicas for each operation that was answered.
+    /// The messages between replicas per answered operation.
     pub messages: f64,
-    /// Their bytes.
+    /// The bytes sent between replicas per answered operation.
     pub bytes: f64,
-    /// Syncs.
+    /// The fsyncs per answered operation.
     pub syncs: f64,
 }
 
-/// Two sides beside each other.
+/// A comparison of two sides, whose runs are paired by scenario and seed.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Difference {
-    /// Runs that both made.
+    /// The number of runs that exist on both sides.
     pub runs: u64,
-    /// Runs that only one of them made.
+    /// The number of runs that exist on one side only.
     pub unpaired: u64,
-    /// Runs in which clients saw another thing: another end, or other answers.
+    /// The number of paired runs whose outcome or client-visible results differ.
     pub parted: u64,
-    /// Of these, runs that ended otherwise.
+    /// The number of paired runs whose outcome (verdict and failed check) differs.
     pub ended_otherwise: u64,
-    /// How often they ended so on the one side and so on the other, where that differs.
+    /// The number of runs for each change of outcome, such as `pass -> safety (agreement)`.
     pub ends: BTreeMap<String, u64>,
-    /// Both sides.
+    /// The totals of each side.
     pub sides: [Side; 2],
-    /// The runs that are farthest apart, at most five.
+    /// The runs that differ most, at most five.
     pub worst: Vec<Parted>,
 }
 
-/// So many runs are named.
-const WORST: usize = 5;
+/// The maximum length of [`Difference::worst`].
+const WORST_MAX: usize = 5;
 
 impl Difference {
-    /// Of the runs of two sides, in any order.
+    /// Compares the runs of two sides. The runs may be in any order.
     #[must_use]
     pub fn of(names: [&str; 2], runs: [&[RunRecord]; 2]) -> Self {
         let key = |record: &RunRecord| (record.scenario.clone(), record.seed);
         let mut others: BTreeMap<(String, u64), &RunRecord> =
             runs[1].iter().map(|record| (key(record), record)).collect();
-        let mut sums = [Sum::default(), Sum::default()];
+        let mut sums = [SideTotals::default(), SideTotals::default()];
         let (mut pairs, mut alone) = (0, 0);
         let (mut parted, mut ends) = (Vec::new(), BTreeMap::new());
         for one in runs[0] {
@@ -117,9 +117,9 @@ impl Difference {
             .filter(|one| one.ended[0] != one.ended[1])
             .count();
         let all = parted.len();
-        // The first of those that are equally far stays the first.
+        // The sort is stable, so ties keep the order of the first side.
         parted.sort_by(|one, other| other.distance.total_cmp(&one.distance));
-        parted.truncate(WORST);
+        parted.truncate(WORST_MAX);
         let [one, other] = sums;
         Self {
             runs: pairs,
@@ -133,7 +133,7 @@ impl Difference {
     }
 }
 
-/// How a run ended.
+/// Formats a run's verdict and any failed check.
 fn ended(record: &RunRecord) -> String {
     let verdict = record.verdict.name();
     match &record.check {
@@ -142,8 +142,8 @@ fn ended(record: &RunRecord) -> String {
     }
 }
 
-/// How far apart two runs are, by what clients saw: the larger of the ratios of what was answered and
-/// of the longest silence.
+/// Measures how much two runs differ for clients: the larger of the ratio of their answered
+/// operations and the ratio of their longest outages.
 fn distance(one: &RunRecord, other: &RunRecord) -> f64 {
     if one.verdict != other.verdict {
         return f64::INFINITY;
@@ -161,7 +161,7 @@ fn distance(one: &RunRecord, other: &RunRecord) -> f64 {
 }
 
 #[derive(Default)]
-struct Sum {
+struct SideTotals {
     passed: u64,
     costs: Costs,
     medians: Collected,
@@ -170,7 +170,7 @@ struct Sum {
     recoveries: Collected,
 }
 
-impl Sum {
+impl SideTotals {
     fn add(&mut self, record: &RunRecord) {
         self.passed += u64::from(record.verdict == Verdict::Pass);
         self.recoveries.add(&record.first_answers);
@@ -219,7 +219,7 @@ impl Display for Difference {
         let share = as_float(self.parted) / as_float(self.runs.max(1)) * 1e6;
         writeln!(
             f,
-            "clients see another thing in {} of {}, {} in a million; {} of them end otherwise",
+            "client-visible results differ in {} of {} ({} per million); the outcome differs in {}",
             grouped(self.parted),
             count(self.runs, "run"),
             rounded(share),
@@ -228,7 +228,7 @@ impl Display for Difference {
         if self.unpaired > 0 {
             writeln!(
                 f,
-                "{} of one side alone, not compared",
+                "{} on one side only, not compared",
                 count(self.unpaired, "run")
             )?;
         }
@@ -250,46 +250,46 @@ impl Display for Difference {
                 as_float(other.answered),
             ),
             (
-                "answer, median of a run: ms",
+                "p50 latency of the median run (ms)",
                 millis(one.wait_p50),
                 millis(other.wait_p50),
             ),
             (
-                "answer, slowest 1 % of a run: ms",
+                "p99 latency of the median run (ms)",
                 millis(one.wait_p99),
                 millis(other.wait_p99),
             ),
             (
-                "longest silence, median: ms",
+                "longest outage of a run, p50 (ms)",
                 millis(one.silence_p50),
                 millis(other.silence_p50),
             ),
             (
-                "longest silence, worst 1 %: ms",
+                "longest outage of a run, p99 (ms)",
                 millis(one.silence_p99),
                 millis(other.silence_p99),
             ),
             (
-                "first after the heal, median: ms",
+                "first write after the heal, p50 (ms)",
                 millis(one.recovery_p50),
                 millis(other.recovery_p50),
             ),
             (
-                "first after the heal, worst 1 %: ms",
+                "first write after the heal, p99 (ms)",
                 millis(one.recovery_p99),
                 millis(other.recovery_p99),
             ),
             (
-                "messages between replicas an operation",
+                "messages between replicas per operation",
                 one.messages,
                 other.messages,
             ),
             (
-                "bytes between replicas an operation",
+                "bytes between replicas per operation",
                 one.bytes,
                 other.bytes,
             ),
-            ("syncs an operation", one.syncs, other.syncs),
+            ("fsyncs per operation", one.syncs, other.syncs),
         ] {
             let ratio = if a == b { 1.0 } else { b / a };
             writeln!(
@@ -301,7 +301,7 @@ impl Display for Difference {
             )?;
         }
         if !self.worst.is_empty() {
-            writeln!(f, "\nThe farthest apart:")?;
+            writeln!(f, "\nLargest differences:")?;
         }
         for Parted {
             scenario,
@@ -312,7 +312,7 @@ impl Display for Difference {
         {
             let [a, b] = ended;
             let how = if a == b {
-                format!("{a}, with other answers")
+                format!("{a}, with different results")
             } else {
                 format!("{a} -> {b}")
             };
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_sides_do_not_part() {
+    fn equal_sides_have_no_differences() {
         let runs = [1, 2].map(|seed| run(seed, Verdict::Pass, "x", 10));
         let difference = Difference::of(["a", "b"], [&runs, &runs]);
         assert_eq!(
@@ -354,13 +354,13 @@ mod tests {
         assert!((difference.sides[0].messages - 6.0).abs() < 1e-9);
         let text = difference.to_string();
         assert!(
-            text.contains("another thing in 0 of 2 runs, 0 in a million;"),
+            text.contains("differ in 0 of 2 runs (0 per million);"),
             "{text}"
         );
     }
 
     #[test]
-    fn another_end_is_farther_than_other_answers_and_the_order_of_runs_does_not_matter() {
+    fn different_verdict_ranks_first_in_any_order_of_runs() {
         let one = [1, 2, 3, 4].map(|seed| run(seed, Verdict::Pass, "x", 10));
         let mut other = [
             run(3, Verdict::Pass, "y", 1000),
@@ -379,14 +379,14 @@ mod tests {
         assert_eq!(worst, [2, 3]);
         let text = difference.to_string();
         assert!(
-            text.contains(" in 2 of 3 runs, 666,667 in a million;"),
+            text.contains(" in 2 of 3 runs (666,667 per million);"),
             "{text}"
         );
         assert!(text.contains("  1 pass -> safety (agreement)\n"), "{text}");
         assert!(
-            text.contains("a/b seed 3: pass, with other answers"),
+            text.contains("a/b seed 3: pass, with different results"),
             "{text}"
         );
-        assert!(text.contains("2 runs of one side alone"), "{text}");
+        assert!(text.contains("2 runs on one side only"), "{text}");
     }
 }

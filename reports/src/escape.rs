@@ -1,7 +1,7 @@
-//! Text within XML and HTML.
+//! Escapes text for XML and HTML.
 
-/// Text as it stands in an element or an attribute, with the control characters that XML 1.0 cannot
-/// hold shown as a replacement character.
+/// Escapes `text` for an element or a double-quoted attribute. Control characters other than tab
+/// and newline become U+FFFD, since XML 1.0 cannot represent most of them.
 #[must_use]
 pub fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_breaks_the_file() {
+    fn markup_and_control_characters_are_escaped() {
         assert_eq!(
             escape("a\u{0}b\u{1b}[1m\n<\"&\u{ffff}"),
             "a\u{fffd}b\u{fffd}[1m&#10;&lt;&quot;&amp;\u{fffd}"

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// So many runs without an effect are worth a note about an entry that not every run draws.
+/// The number of runs without effect that justifies a note about an entry that only some runs draw.
 const EVIDENCE_RUNS: u64 = 5;
 
 /// An entry of a scenario file that injects a fault.
@@ -59,8 +59,8 @@ impl FaultEntry {
         Self::kind_of(key).is_some()
     }
 
-    /// Whether an entry that was `planned` in so many of a scenario's `runs` had a fair chance to
-    /// take effect. A nemesis fault of low weight may be drawn once or twice and miss by chance.
+    /// Returns whether an entry that occurs in `planned` of a scenario's `runs` had a fair chance
+    /// to take effect. A nemesis fault of low weight may be drawn once or twice and miss by chance.
     #[must_use]
     pub const fn had_a_fair_chance(planned: u64, runs: u64) -> bool {
         planned >= EVIDENCE_RUNS || planned == runs

@@ -1,28 +1,28 @@
-//! Figures of speed.
+//! Benchmark results.
 
 use serde::{Deserialize, Serialize};
 
 use crate::table::{self, rounded};
 
-/// One figure, measured several times.
+/// A quantity that was measured several times.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct Figure {
-    /// What.
+    /// The name of the quantity.
     pub name: String,
-    /// In which unit.
+    /// The unit of the measurements.
     pub unit: String,
-    /// The middle measurement.
+    /// The median measurement.
     pub median: f64,
-    /// The least.
+    /// The smallest measurement.
     pub min: f64,
-    /// The greatest.
+    /// The largest measurement.
     pub max: f64,
-    /// How many measurements.
+    /// The number of measurements.
     pub runs: u64,
 }
 
 impl Figure {
-    /// A figure of these measurements; 0 throughout when there are none.
+    /// Summarises `samples`. All statistics are 0 if there are no samples.
     #[must_use]
     pub fn new(name: &str, unit: &str, samples: &[f64]) -> Self {
         let mut sorted = samples.to_vec();
@@ -40,7 +40,7 @@ impl Figure {
     }
 }
 
-/// The figures as a table.
+/// Renders the results as a table for a terminal.
 #[must_use]
 pub fn text(figures: &[Figure]) -> String {
     let rows: Vec<_> = figures
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_median_is_the_middle() {
+    fn median_handles_odd_even_and_empty_samples() {
         assert_eq!(Figure::new("a", "s", &[3.0, 1.0, 2.0]).median, 2.0);
         assert_eq!(Figure::new("a", "s", &[4.0, 1.0, 2.0, 3.0]).median, 2.5);
         assert_eq!(

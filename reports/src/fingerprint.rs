@@ -1,5 +1,8 @@
-//! One name for failures that look alike: the check, the message without its particulars, and the
-//! panic site. 37 failing seeds read as 2 failures.
+//! Fingerprints, which group the runs that fail in the same way.
+//!
+//! A fingerprint hashes the check's name, the failure message without its seed-specific values, and
+//! any panic location. Users store fingerprints in `--known` files and issue trackers, so the
+//! computation must never change.
 
 mod reworded;
 
@@ -7,8 +10,8 @@ use std::collections::BTreeSet;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-/// How the message of a failure begins that came about under faults which the subject does not
-/// claim to stand: its fingerprint is another.
+/// The prefix of a failure message from a run with faults outside the fault model of the system
+/// under test. The prefix is part of the fingerprint.
 pub const BEYOND_CONTRACT: &str = "beyond the contract: ";
 
 const NOTE: &str = " [note: ";
@@ -22,7 +25,8 @@ pub fn with_note(message: String, note: Option<String>) -> String {
     }
 }
 
-/// The fingerprint of a failure, fit for a folder's name: the check and eight hexadecimal digits.
+/// Returns the fingerprint of a failure: the check's name and eight hexadecimal digits. It is safe
+/// to use as a directory name.
 #[must_use]
 pub fn fingerprint(check: &str, message: &str) -> String {
     let message = reworded::released_wording(message);
@@ -30,7 +34,7 @@ pub fn fingerprint(check: &str, message: &str) -> String {
     let key = format!(
         "{check}\n{}\n{}",
         normalise(text),
-        site.map_or("", anywhere)
+        site.map_or("", portable_site)
     );
     let name: String = check
         .chars()
@@ -50,9 +54,9 @@ pub fn fingerprint(check: &str, message: &str) -> String {
     )
 }
 
-/// The message with what differs from seed to seed taken out: numbers with their units and hexadecimal
-/// words become `#`, quoted text `"…"`, what is said of several is said once, and it does not matter in
-/// which fork of an audit it came.
+/// Removes the seed-specific parts of a message. Numbers with their time units and hexadecimal
+/// words become `#`, and quoted text becomes `"…"`. Repeated phrases, any note, and the description
+/// of an audit's fork are dropped.
 #[must_use]
 pub fn normalise(message: &str) -> String {
     if let Some(rest) = message.strip_prefix(BEYOND_CONTRACT) {
@@ -83,18 +87,20 @@ pub fn normalise(message: &str) -> String {
         words.push(word);
         collapse(&mut words);
     }
-    once(words.concat().trim())
+    without_repeated_phrases(words.concat().trim())
 }
 
-/// What was tried in a fork is drawn, and what failed there is not.
+/// Strips the description of an audit's fork. The fork is chosen at random, so it does not identify
+/// the failure.
 pub(crate) fn without_fork(message: &str) -> &str {
     let fork = message.strip_prefix("in a fork where ");
     fork.and_then(|fork| fork.find(['(', ':']).map(|end| &fork[end..]))
-        .map_or(message, |what| what.trim_start_matches([':', ' ']))
+        .map_or(message, |failure| failure.trim_start_matches([':', ' ']))
 }
 
-/// Each phrase once: of how many replicas it is said is chance.
-fn once(text: &str) -> String {
+/// Keeps the first occurrence of each phrase, because the number of affected replicas varies by
+/// seed.
+fn without_repeated_phrases(text: &str) -> String {
     const BETWEEN: [char; 4] = [',', ';', ':', ' '];
     let mut seen = BTreeSet::new();
     let (mut out, mut start) = (String::new(), 0);
@@ -125,15 +131,15 @@ fn without_numbers(word: &str) -> String {
             out.push('#');
         }
     }
-    // The shortest unit is chosen for each time.
+    // The unit of a formatted duration depends on its value.
     if ["#s", "#ms", "#us", "#ns"].contains(&out.as_str()) {
         out.truncate(1);
     }
     out
 }
 
-/// Joins `#, #` to `#` and two spaces to one, so that lists of any length and numbers with any
-/// grouping look alike.
+/// Reduces a trailing `#, #` to `#` and two spaces to one, so that the length of a list and the
+/// digit grouping of a number do not matter.
 fn collapse(words: &mut Vec<String>) {
     if let [.., first, second] = words.as_slice()
         && first == " "
@@ -159,14 +165,14 @@ fn collapse(words: &mut Vec<String>) {
     }
 }
 
-/// A site as every machine has it: without the folder in which cargo keeps the sources of other people's crates.
-fn anywhere(site: &str) -> &str {
+/// Strips cargo's machine-specific source directory from a panic location in a dependency.
+fn portable_site(site: &str) -> &str {
     let kept = ["/registry/src/", "/git/checkouts/"].into_iter();
     let mut below = kept.filter_map(|folder| site.split_once(folder)?.1.split_once('/'));
     below.next().map_or(site, |(_, rest)| rest)
 }
 
-/// Splits a panic's message from its place at the end, `(engine/src/x.rs:12)`.
+/// Splits a panic message from its trailing source location, such as `(engine/src/x.rs:12)`.
 #[must_use]
 pub fn split_site(message: &str) -> (&str, Option<&str>) {
     let split = || {
@@ -208,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn particulars_do_not_count() {
+    fn numbers_and_hashes_do_not_affect_the_fingerprint() {
         let one = fingerprint(
             "agreement",
             "slot 12: r1 applied 0123456789abcdef, r3 applied fedcba9876543210",
@@ -225,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_check_the_words_and_the_panic_site_count() {
+    fn check_wording_and_panic_location_affect_the_fingerprint() {
         let base = fingerprint("panic", "index out of bounds (engine/src/a.rs:10)");
         assert_ne!(
             base,
@@ -250,14 +256,14 @@ mod tests {
         assert_eq!(normalise("r1 and r22  wait"), "r# and r# wait");
     }
 
-    /// Whether all of these are one failure.
+    /// Returns whether all `messages` have the same fingerprint.
     fn are_one(check: &str, messages: &[&str]) -> bool {
         let names = messages.iter().map(|message| fingerprint(check, message));
         names.collect::<BTreeSet<_>>().len() == 1
     }
 
     #[test]
-    fn of_how_many_replicas_it_is_said_and_in_what_unit_is_chance() {
+    fn replica_count_and_time_unit_do_not_affect_the_fingerprint() {
         assert!(are_one(
             "progress",
             &[
@@ -282,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn in_which_fork_an_audit_found_it_is_chance() {
+    fn audit_fork_does_not_affect_the_fingerprint() {
         let votes = "r2 votes in slot 299 at 4.r3, below its promise 6.r2";
         let forks = [
             "r1 promised r2 and lost its power",
@@ -298,7 +304,7 @@ mod tests {
         let broken = "contract VotedBallotsIncrease: a second vote (engine/src/a.rs:135)";
         let there = format!("in a fork where nobody but r1, r2 is left: {broken}");
         assert!(are_one("contract", &[broken, &there]));
-        // What a promise did not survive says which bug it is.
+        // The fault that broke a promise identifies the bug, so it stays in the fingerprint.
         let [power, rot] = ["", " and found files rotten"].map(|more| {
             format!("r1 promised r2, lost its power{more}, and that kept nobody out (answers): x")
         });
@@ -306,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_source_place_is_a_site() {
+    fn only_a_source_location_is_split_off() {
         assert_eq!(split_site("stuck (slot:1)"), ("stuck (slot:1)", None));
         assert_eq!(
             split_site("boom (engine/src/x.rs:12)"),
@@ -315,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn odd_checks_make_plain_folder_names() {
+    fn any_check_name_gives_a_safe_directory_name() {
         let name = fingerprint("../a b", "");
         assert!(
             name.bytes()

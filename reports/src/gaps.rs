@@ -1,5 +1,5 @@
-//! Notes on required milestones and fault entries that a sweep never saw, when it had too few runs
-//! to call that vacuous.
+//! Notes on required milestones and fault entries that never occurred, in a sweep with too few runs
+//! to be reported as vacuous.
 
 use std::cmp::Reverse;
 
@@ -10,14 +10,14 @@ use crate::table::count;
 /// The most milestones, and the most entries, that a note names.
 const NAMED_MAX: usize = 3;
 
-/// Something that did not occur in so many runs of a scenario.
+/// A milestone or fault entry that did not occur in `runs` runs of a scenario.
 struct Gap<'a> {
     name: &'a str,
     scenario: &'a str,
     runs: u64,
 }
 
-/// One line for unreached milestones and one for entries without effect, if there are any.
+/// Returns one line for unreached milestones and one for entries without effect, if there are any.
 pub(crate) fn notes(summary: &Summary) -> Vec<String> {
     // A failing run ends early, so it misses milestones and faults for that reason.
     if matches!(summary.ending(), Ending::Failed | Ending::Nondeterministic) {
@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn a_short_sweep_passes_and_names_what_it_missed() {
+    fn short_sweep_passes_and_lists_its_gaps() {
         let summary = sweep(30, Verdict::Pass);
         assert_eq!(summary.ending(), Ending::Passed);
         for text in [

@@ -1,14 +1,15 @@
-//! What GitHub shows of a sweep beside a change: annotations on the files of the scenarios that
-//! failed. They are workflow commands, which a step prints ("Workflow commands for GitHub Actions").
+//! Output for GitHub Actions: annotations on the files of failing scenarios, and step summaries.
+//!
+//! An annotation is a line that a step prints (see "Workflow commands for GitHub Actions").
 
 use crate::summary::{Failure, Summary};
 use crate::text::vacuity;
 
-/// GitHub shows so many annotations of a kind that a step makes, and drops the others.
-const MOST: usize = 10;
+/// The number of annotations of one type that GitHub shows per step. It drops the rest.
+const ANNOTATIONS_MAX: usize = 10;
 
-/// The annotations, a line each. `file_of` gives the file of a scenario from the repository's root,
-/// if it has one there.
+/// Returns one workflow command per annotation. `file_of` maps a scenario's name to its path from
+/// the repository's root, if the scenario is in the repository.
 #[must_use]
 pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) -> Vec<String> {
     let is_new = |failure: &&Failure| !failure.is_among(&summary.known, &failure.scenario);
@@ -36,7 +37,7 @@ pub fn annotations(summary: &Summary, file_of: impl Fn(&str) -> Option<String>) 
     failures
         .chain(vacuous)
         .chain(undecided)
-        .take(MOST)
+        .take(ANNOTATIONS_MAX)
         .collect()
 }
 
@@ -76,14 +77,14 @@ pub fn step_summary(markdown: &str, used: u64) -> String {
     format!("{}{NOTE}", &markdown[..line_end.map_or(0, |end| end + 1)])
 }
 
-/// The text of a command.
+/// Escapes the message of a workflow command.
 fn data(text: &str) -> String {
     text.replace('%', "%25")
         .replace('\r', "%0D")
         .replace('\n', "%0A")
 }
 
-/// A property of a command, in which more has a meaning.
+/// Escapes a property of a workflow command, in which `:` and `,` are also delimiters.
 fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
@@ -93,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failure_is_shown_on_its_scenario() {
+    fn failure_is_annotated_on_its_scenario_file() {
         let mut summary = crate::text::tests::example();
         summary.failures[0].message = "a: 50%\nof it".to_owned();
         summary.failures[0].scenario = "safety/a,b".to_owned();
@@ -108,7 +109,7 @@ mod tests {
         let one = summary.failures[0].clone();
         summary.failures = vec![one; 30];
         let many = annotations(&summary, |_| None);
-        assert_eq!(many.len(), MOST);
+        assert_eq!(many.len(), ANNOTATIONS_MAX);
         assert!(
             many[0].starts_with("::error title=safety/a%2Cb"),
             "{}",

@@ -1,4 +1,4 @@
-//! How long each planted bug takes to be found: the measure of the harness itself.
+//! The results of `synod hunt`: how quickly the harness detects each injected bug.
 
 use std::collections::BTreeMap;
 
@@ -10,120 +10,121 @@ use crate::markdown_escape::text_table;
 use crate::record::RunRecord;
 use crate::table::{self, rounded};
 
-/// What is known of a planted bug.
+/// The description of an injectable bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct BugCard {
-    /// Its name on the command line.
+    /// The bug's name on the command line.
     pub name: String,
-    /// The part of the protocol that it sits in.
+    /// The protocol component that contains the bug.
     pub component: String,
-    /// What it leads to.
+    /// The type of failure that the bug causes, such as `safety`.
     pub class: String,
-    /// How hard it is to find.
+    /// How hard the bug is to detect.
     pub difficulty: String,
-    /// What it does.
+    /// The incorrect behaviour.
     pub behaviour: String,
-    /// Where such a bug was seen.
+    /// The real system or publication in which such a bug was reported.
     pub source: String,
 }
 
-/// What a hunt counted for one bug.
+/// The raw counters of a hunt for one bug.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct Count {
-    /// Runs made with the bug planted.
+    /// The number of runs with the bug injected.
     pub runs: u64,
-    /// Runs that failed, and in which the bug had changed something; lost ones apart.
+    /// The number of failing runs in which the bug took effect, excluding lost runs.
     pub detections: u64,
-    /// Failures that are not the bug's: it had changed nothing, or the run failed without it as
-    /// well, or not again.
+    /// The number of failures that the bug does not explain: it had no effect, the run also fails
+    /// without it, or the failure does not reproduce.
     pub unsound: u64,
-    /// The scenario and the seed of one of them.
+    /// The scenario and seed of the first failure counted in `unsound`.
     pub unsound_run: Option<(String, u64)>,
     /// The runs and detections of each scenario.
     pub scenarios: BTreeMap<String, Share>,
-    /// The runs and detections of each strategy, lost runs apart.
+    /// The runs and detections of each strategy, excluding lost runs.
     pub strategies: BTreeMap<String, Share>,
-    /// What the detections owe to the parts of the harness, if that was asked.
+    /// The ablation results, if requested.
     pub ablation: Option<Ablation>,
-    /// Runs that were lost: they hung, crashed their worker, or passed their memory.
+    /// The number of runs that hung, crashed their worker or ran out of memory.
     pub lost: u64,
-    /// Runs in which the bug's guard was evaluated.
+    /// The number of runs that reached the injected code.
     pub reached: u64,
-    /// Runs in which it changed the outcome.
+    /// The number of runs in which the injected code changed the behaviour.
     pub triggered: u64,
-    /// CPU seconds of all runs.
+    /// The CPU time of all runs, in seconds.
     pub cpu_seconds: f64,
     /// The check of the first failing run.
     pub first_check: Option<String>,
-    /// The first failing run.
+    /// The scenario and seed of the first failing run.
     pub first_run: Option<(String, u64)>,
-    /// Whether what clients see is enough to find it.
+    /// Whether black-box checks alone can detect the bug.
     pub client_visible: bool,
 }
 
-/// What one scenario, or one strategy, has of all runs.
+/// The counters of one scenario or strategy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Share {
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
-    /// Detections.
+    /// The number of runs that detected the bug.
     pub detections: u64,
 }
 
-/// One bug's row.
+/// The detection statistics of one bug.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct HuntRow {
-    /// The bug.
+    /// The bug's name.
     pub bug: String,
-    /// The part of the protocol that it sits in.
+    /// The protocol component that contains the bug.
     pub component: String,
-    /// What it leads to.
+    /// The type of failure that the bug causes, such as `safety`.
     pub class: String,
-    /// Runs made with the bug planted.
+    /// The number of runs with the bug injected.
     pub runs: u64,
-    /// Runs that failed, lost ones apart.
+    /// The number of failing runs in which the bug took effect, excluding lost runs.
     pub detections: u64,
-    /// Runs that were lost: they hung, crashed their worker, or passed their memory. They say that
-    /// something is wrong, and no check found it.
+    /// The number of runs that hung, crashed their worker or ran out of memory. They indicate a
+    /// problem, but are not detections because no check failed.
     #[serde(default)]
     pub lost: u64,
-    /// Runs in which the bug's guard was evaluated.
+    /// The number of runs that reached the injected code.
     pub reached: u64,
-    /// Runs in which it changed the outcome.
+    /// The number of runs in which the injected code changed the behaviour.
     pub triggered: u64,
     /// Detections per run.
     pub detection_rate: f64,
-    /// The exact 95 % interval of the rate.
+    /// The exact (Clopper-Pearson) 95 % confidence interval of the detection rate.
     pub ci95: (f64, f64),
-    /// The number of seeds that find it with probability one half; null where undetected.
+    /// The number of seeds that detect the bug with probability 1/2, or `None` if it was not
+    /// detected.
     pub median_seeds: Option<f64>,
-    /// The CPU seconds of so many seeds.
+    /// The CPU time of `median_seeds` runs, in seconds.
     pub median_cpu_seconds: Option<f64>,
     /// The check of the first failing run.
     pub first_check: Option<String>,
-    /// Whether what clients see is enough to find it.
+    /// Whether black-box checks alone can detect the bug.
     pub client_visible: bool,
     /// The scenario of the first failing run.
     pub first_scenario: Option<String>,
     /// The seed of the first failing run.
     pub first_seed: Option<u64>,
-    /// Failures that are not the bug's: it had changed nothing, or the run failed without it as
-    /// well, or not again.
+    /// The number of failures that the bug does not explain: it had no effect, the run also fails
+    /// without it, or the failure does not reproduce.
     #[serde(default)]
     pub unsound: u64,
     /// The runs and detections of each scenario.
     #[serde(default)]
     pub scenarios: BTreeMap<String, Share>,
-    /// The runs and detections of each strategy, lost runs apart.
+    /// The runs and detections of each strategy, excluding lost runs.
     #[serde(default)]
     pub strategies: BTreeMap<String, Share>,
-    /// What the detections owe to the parts of the harness, if that was asked.
+    /// The ablation results, if requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ablation: Option<Ablation>,
 }
 
 impl Count {
-    /// The failure of this run is not the bug's.
+    /// Counts a failure that the bug does not explain.
     pub fn add_unsound(&mut self, record: &RunRecord) {
         self.unsound += 1;
         let run = || (record.scenario.clone(), record.seed);
@@ -160,7 +161,7 @@ impl Count {
 }
 
 impl HuntRow {
-    /// The row of a bug and its counts.
+    /// Computes the statistics of a bug from its counters.
     #[must_use]
     pub fn new(card: &BugCard, count: Count) -> Self {
         #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^53")]
@@ -231,10 +232,10 @@ const HEADING: [&str; 12] = [
     "median seeds",
     "median CPU s",
     "first check",
-    "client sees",
+    "black-box",
 ];
 
-/// The rows as a table for a terminal.
+/// Renders the rows as a table for a terminal.
 #[must_use]
 pub fn text(rows: &[HuntRow]) -> String {
     table::plain(
@@ -243,7 +244,7 @@ pub fn text(rows: &[HuntRow]) -> String {
     )
 }
 
-/// The rows as a table for `sim/docs/bugs.md`.
+/// Renders the rows as a Markdown table.
 #[must_use]
 pub fn markdown(rows: &[HuntRow]) -> String {
     text_table(
@@ -263,7 +264,7 @@ mod tests {
             component: text("acceptor"),
             class: text("safety"),
             difficulty: text("easy"),
-            behaviour: text("It lies."),
+            behaviour: text("Acknowledges an accept before the fsync."),
             source: text("here"),
         }
     }
@@ -289,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_reads_as_a_table() {
+    fn row_renders_as_text_and_markdown() {
         let count = Count {
             runs: 100,
             detections: 10,
@@ -316,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn a_miss_says_how_close_the_search_came() {
+    fn miss_reports_whether_the_bug_was_reached_and_triggered() {
         let miss = |reached, triggered| {
             let count = Count {
                 runs: 200,

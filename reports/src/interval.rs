@@ -1,29 +1,29 @@
-//! Exact confidence bounds for a rate that was seen as so many hits in so many runs (Clopper and
-//! Pearson, 1934), and medians of how long a thing takes to be found.
+//! Exact binomial confidence bounds (Clopper and Pearson, 1934), and medians of the effort needed
+//! to detect a bug.
 //!
-//! There are two medians. `synod hunt` goes on after a find, so it knows a rate, and gives the number of
-//! seeds that find the bug with probability one half, and their mean CPU time: [`median_runs`]. A try of
-//! `cargo xtask explore` ends with its find, or without one when its time is over; nothing says that its
-//! finds come at a rate, so there the median is that of Kaplan and Meier: [`median_time`].
+//! There are two medians. `synod hunt` continues after a detection, so it measures a rate, from
+//! which [`median_runs`] derives the median number of seeds. A trial of `cargo xtask explore` ends
+//! at its first detection or its time limit, and its detection rate need not be constant, so
+//! [`median_time`] uses the Kaplan-Meier estimator.
 //!
 //! The bounds come from the regularised incomplete beta function, inverted by bisection. Accurate
 //! to about ten digits for up to 10^8 runs.
 
-/// The two-sided 95 % interval of the rate behind `hits` in `runs`. Without runs nothing is known:
-/// 0 to 1.
+/// Returns the two-sided 95 % confidence interval of a rate observed as `hits` in `runs`. It is
+/// `(0, 1)` if there are no runs.
 #[must_use]
 pub fn ci95(hits: u64, runs: u64) -> (f64, f64) {
     (lower(hits, runs, 0.025), upper(hits, runs, 0.025))
 }
 
-/// The one-sided upper 95 % bound of the rate; for no hits it is 1 - 0.05^(1/runs).
+/// Returns the one-sided upper 95 % bound of the rate. Without hits it is `1 - 0.05^(1/runs)`.
 #[must_use]
 pub fn upper95(hits: u64, runs: u64) -> f64 {
     upper(hits, runs, 0.05)
 }
 
-/// The number of runs after which a thing of this rate was seen with probability one half: ln 2 /
-/// -ln(1 - rate). None when it was never seen.
+/// Returns the number of runs that contain a hit with probability 1/2: `ln 2 / -ln(1 - rate)`, and
+/// at least 1. Returns `None` if there are no hits.
 #[must_use]
 pub fn median_runs(hits: u64, runs: u64) -> Option<f64> {
     match hits {
@@ -33,13 +33,12 @@ pub fn median_runs(hits: u64, runs: u64) -> Option<f64> {
     }
 }
 
-/// The time by which half of all tries have found something (Kaplan and Meier, 1958). Each took so long,
-/// and found something then or was given up. None when too few found something to say so: the median is
-/// beyond all times.
+/// Returns the median time to detection (Kaplan and Meier, 1958). Each trial is its duration and
+/// whether it ended in a detection. Returns `None` if the median lies beyond all observed times.
 #[must_use]
 pub fn median_time(tries: &[(f64, bool)]) -> Option<f64> {
     let mut tries = tries.to_vec();
-    // Whoever was given up at the moment of a find had not found anything by then.
+    // On a tie, a detection sorts first: the abandoned trial was still searching at that time.
     tries.sort_by(|one, other| one.0.total_cmp(&other.0).then(other.1.cmp(&one.1)));
     let mut searching = 1.0;
     for (ended, (time, found)) in tries.iter().enumerate() {
@@ -69,7 +68,6 @@ fn upper(hits: u64, runs: u64, tail: f64) -> f64 {
     }
 }
 
-/// Counts stay far below 2^53.
 #[expect(
     clippy::cast_precision_loss,
     reason = "a count of runs is far below 2^53"
@@ -78,7 +76,7 @@ const fn float(count: u64) -> f64 {
     count as f64
 }
 
-/// The x at which the regularised incomplete beta function reaches `p`.
+/// Returns the `x` at which the regularised incomplete beta function equals `p`.
 fn beta_quantile(a: f64, b: f64, p: f64) -> f64 {
     let (mut low, mut high) = (0.0, 1.0);
     for _ in 0..100 {
@@ -92,8 +90,8 @@ fn beta_quantile(a: f64, b: f64, p: f64) -> f64 {
     f64::midpoint(low, high)
 }
 
-/// The regularised incomplete beta function, by its continued fraction on the side where that
-/// converges fast.
+/// Evaluates the regularised incomplete beta function by its continued fraction, using symmetry to
+/// stay where the fraction converges quickly.
 fn beta(a: f64, b: f64, x: f64) -> f64 {
     if x <= 0.0 || x >= 1.0 {
         return x.clamp(0.0, 1.0);
@@ -172,15 +170,15 @@ mod tests {
     }
 
     #[test]
-    fn no_failures_leave_the_rule_of_three() {
+    fn bound_without_failures_follows_the_rule_of_three() {
         close(upper95(0, 2000), 1.0 - 0.05_f64.powf(1.0 / 2000.0));
         close(upper95(0, 1), 0.95);
         close(upper95(0, 0), 1.0);
     }
 
     #[test]
-    fn a_bound_is_where_the_binomial_tail_says() {
-        // P(X <= 2 | n = 50, p) summed by hand is 5 % at the upper bound.
+    fn upper_bound_matches_the_binomial_tail() {
+        // At the upper bound, P(X <= 2 | n = 50, p) is 5 %.
         let p = upper95(2, 50);
         let q: f64 = 1.0 - p;
         close(
@@ -190,13 +188,13 @@ mod tests {
     }
 
     #[test]
-    fn tries_that_were_given_up_count_for_as_long_as_they_took() {
+    fn abandoned_trials_are_censored() {
         let median = median_time;
         assert_eq!(median(&[]), None);
         assert_eq!(median(&[(3.0, true), (1.0, true), (2.0, true)]), Some(2.0));
         assert_eq!(median(&[(9.0, false), (3.0, true)]), Some(3.0));
         assert_eq!(median(&[(9.0, false), (3.0, true), (9.0, false)]), None);
-        // Of those who were given up early nobody knows more than that: 5/6, 5/6 * 3/4, 5/6 * 3/4 * 2/3.
+        // The second trial is censored, so the survival function is 5/6, then 5/8, then 5/12.
         let tries = [1.0, 2.0, 3.0, 4.0, 5.0, 6.0].map(|time| (time, time != 2.0));
         assert_eq!(median(&tries), Some(4.0));
         assert_eq!(median(&[(5.0, false), (5.0, true)]), Some(5.0));

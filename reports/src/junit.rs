@@ -1,9 +1,9 @@
-//! A summary as JUnit XML, the format that CI systems show: a case a scenario, under a name that stays
-//! the same from sweep to sweep, and a case for each thing that had to happen and never did.
+//! Renders a summary as JUnit XML for CI systems. Each scenario is a test case whose name is stable
+//! across sweeps, and each vacuity is an additional failing case.
 //!
-//! A case has one `failure` at most, since some readers show only the first: its text has all of them,
-//! each with the command that makes it again. A scenario whose runs say nothing is an `error`, and one
-//! whose failures are all known is `skipped`.
+//! A case has at most one `failure` element, because some CI systems show only the first. Its text
+//! lists every failure with a replay command. A scenario with inconclusive runs is an `error`, and
+//! a scenario whose failures are all known is `skipped`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,21 +13,21 @@ use crate::summary::{Failure, ScenarioTotals, Summary};
 use crate::table::count;
 use crate::text::vacuity;
 
-/// How a failure is run again, typed where the sweep ran.
+/// The parts of a command that replays a failure from the sweep's working directory.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Again {
-    /// What calls Synod there.
+    /// The command that starts Synod.
     pub program: String,
-    /// The folder of the results, as a word of a shell.
+    /// The results directory, quoted for a shell.
     pub folder: String,
-    /// Scenario: what it is called there, as a word of a shell. Others go by their names.
+    /// The shell-quoted argument that selects each scenario. The default is the scenario's name.
     pub scenarios: BTreeMap<String, String>,
-    /// Options of the runs, to be pasted behind a seed.
+    /// The sweep's run options, with a leading space, to append after the seed.
     pub options: String,
 }
 
 impl Again {
-    /// The first run of a failure, to be pasted after a command.
+    /// Returns the arguments that select the first run of `failure`.
     #[must_use]
     pub fn run(&self, failure: &Failure) -> String {
         let own = &failure.scenario;
@@ -35,7 +35,7 @@ impl Again {
         format!("{scenario} --seed {}{}", failure.seed, self.options)
     }
 
-    fn of(&self, failure: &Failure) -> String {
+    fn replay_command(&self, failure: &Failure) -> String {
         let repro = failure.repro.as_ref();
         let kept = repro.map(|repro| format!("{}/{repro}", self.folder));
         let replay = kept.unwrap_or_else(|| self.run(failure));
@@ -56,13 +56,13 @@ pub enum Part<'a> {
     Without(&'a [String]),
 }
 
-/// The summary as a `junit.xml`.
+/// Renders the summary of a whole sweep as `junit.xml`.
 #[must_use]
 pub fn summary(summary: &Summary, again: &Again) -> String {
     summary_of(summary, again, Part::Whole)
 }
 
-/// The summary of part of a sweep as a `junit.xml`.
+/// Renders the summary of part of a sweep as `junit.xml`.
 #[must_use]
 pub fn summary_of(summary: &Summary, again: &Again, part: Part<'_>) -> String {
     let (suffix, missing) = match part {
@@ -91,7 +91,7 @@ pub fn summary_of(summary: &Summary, again: &Again, part: Part<'_>) -> String {
                     ">\n      <{element} type=\"{}\" message=\"{}\">{}</{element}>\n    </testcase>",
                     escape(&first.check),
                     escape(&first.message),
-                    // In an element, lines may stay lines.
+                    // Newlines need escaping only in attributes.
                     escape(&text).replace("&#10;", "\n")
                 );
             }
@@ -130,7 +130,8 @@ pub fn summary_of(summary: &Summary, again: &Again, part: Part<'_>) -> String {
     )
 }
 
-/// The element that a scenario's case holds, the failure that it is named after, and what it says.
+/// Returns the child element of a scenario's test case, the failure that supplies its attributes,
+/// and its text. Returns `None` if the scenario passed.
 fn outcome<'a>(
     summary: &'a Summary,
     scenario: &str,
@@ -138,9 +139,9 @@ fn outcome<'a>(
     again: &Again,
 ) -> Option<(&'static str, &'a Failure, String)> {
     let of = |failures: &'a [Failure]| -> Vec<(&'a Failure, u64)> {
-        let its =
+        let with_runs =
             |failure: &'a Failure| Some((failure, *totals.failures.get(&failure.fingerprint)?));
-        failures.iter().filter_map(its).collect()
+        failures.iter().filter_map(with_runs).collect()
     };
     let is_known = |(failure, _): &(&Failure, u64)| failure.is_among(&summary.known, scenario);
     let (known, failures): (Vec<_>, Vec<_>) = of(&summary.failures).into_iter().partition(is_known);
@@ -150,9 +151,9 @@ fn outcome<'a>(
         (true, false) => "error",
         (true, true) => "skipped",
     };
-    let its = [failures, undecided, known].concat();
-    let (first, _) = its.first()?;
-    let text: String = its
+    let all = [failures, undecided, known].concat();
+    let (first, _) = all.first()?;
+    let text: String = all
         .iter()
         .map(|(failure, runs)| {
             format!(
@@ -161,7 +162,7 @@ fn outcome<'a>(
                 runs,
                 count(totals.runs, "run"),
                 failure.message,
-                again.of(failure)
+                again.replay_command(failure)
             )
         })
         .collect();
@@ -179,7 +180,7 @@ mod tests {
     use crate::tally::Tally;
 
     #[test]
-    fn a_scenario_is_a_case_with_all_its_failures() {
+    fn scenario_is_one_case_that_lists_all_its_failures() {
         let mut tally = Tally::new();
         let bad = |scenario: &str, seed: u64, message: &str| {
             let mut bad = line(scenario, seed);
@@ -256,7 +257,7 @@ synod replay my/unsure.toml --seed 4 --bug b
 </error>
     </testcase>
     <testcase classname="synod" name="smoke/well" time="0.250"/>
-    <testcase classname="synod.vacuity" name="fault kill" time="0.000"><failure type="vacuous" message="fault `kill` was planned in 300 runs of all scenarios together and never took effect (below 0.994 %)"/></testcase>
+    <testcase classname="synod.vacuity" name="fault kill" time="0.000"><failure type="vacuous" message="fault `kill` was planned in 300 runs of all scenarios and never took effect (rate below 0.994 %)"/></testcase>
   </testsuite>
 </testsuites>
 "#;

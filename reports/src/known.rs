@@ -1,4 +1,4 @@
-//! Failures that are known: counted apart for as long as somebody answers for them, and never silent.
+//! Known failures. Until its expiry date, a known failure is reported but does not fail the sweep.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,22 +8,22 @@ use crate::record::Verdict;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Known {
-    /// Which: as a summary names it. With scenarios, a check's name stands for all its failures there but those
-    /// of safety.
+    /// The failure's fingerprint, as shown in a summary. If `scenarios` is not empty, this may be a
+    /// check's name, which matches all of that check's failures except safety violations.
     pub fingerprint: String,
-    /// Where: the names of scenarios. None: in all.
+    /// The scenarios to which the entry applies. Empty means all scenarios.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub scenarios: Vec<String>,
-    /// Why it does not count, for people: an issue, a name.
+    /// Why the failure is tolerated, such as a link to an issue.
     pub reason: String,
-    /// The last day on which it does not count, as YYYY-MM-DD in UTC.
+    /// The last day on which the failure is tolerated, as YYYY-MM-DD in UTC.
     pub until: String,
-    /// Runs that failed so.
+    /// The number of runs that failed in this way.
     #[serde(default)]
     pub runs: u64,
 }
 
-/// Whether this ends in a hash, as a fingerprint does and a check's name does not.
+/// Returns whether `text` is a fingerprint and not a check's name, that is, ends in a hash.
 #[must_use]
 pub fn is_fingerprint(text: &str) -> bool {
     let hash = text.rsplit('-').next().unwrap_or_default();
@@ -31,21 +31,21 @@ pub fn is_fingerprint(text: &str) -> bool {
 }
 
 impl Known {
-    /// Whether it is that failure, of the verdict of that name, in that scenario.
+    /// Returns whether this entry matches a failure in `scenario`. `class` is the verdict's name.
     #[must_use]
     pub fn is(&self, fingerprint: &str, class: &str, scenario: &str) -> bool {
         if self.scenarios.is_empty() {
             return self.fingerprint == fingerprint;
         }
-        // An audit finds stalls and lost writes under one name, and who knows of the first does
-        // not mean the second.
+        // An audit reports both stalls and lost writes under one check name. Tolerating the stalls
+        // must not hide the lost writes.
         let check = fingerprint.rsplit_once('-').map(|(check, _)| check);
         let check = check.filter(|_| class != Verdict::Safety.name());
         self.scenarios.iter().any(|own| own == scenario)
             && [Some(fingerprint), check].contains(&Some(&self.fingerprint))
     }
 
-    /// In a line.
+    /// Describes the entry in one line.
     #[must_use]
     pub fn sentence(&self) -> String {
         let Self {
@@ -55,22 +55,23 @@ impl Known {
             until,
             runs,
         } = self;
-        let came = match runs {
-            0 => "did not come".to_owned(),
-            1 => "came in 1 run".to_owned(),
-            runs => format!("came in {runs} runs"),
+        let occurrences = match runs {
+            0 => "no run".to_owned(),
+            1 => "1 run".to_owned(),
+            runs => format!("{runs} runs"),
         };
         let place = match &scenarios[..] {
             [] => String::new(),
             some => format!(" in {}", some.join(", ")),
         };
-        let but = if is_fingerprint(fingerprint) {
+        let exception = if is_fingerprint(fingerprint) {
             ""
         } else {
-            ", but for failures of safety"
+            ", except safety violations"
         };
         format!(
-            "known until {until}, {came} and does not count: {fingerprint}{place}{but}: {reason}"
+            "known failure, tolerated until {until}, occurred in {occurrences}: \
+             {fingerprint}{place}{exception}: {reason}"
         )
     }
 }
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn a_whole_check_is_known_in_the_scenarios_that_are_named_and_never_in_all() {
+    fn check_name_matches_only_in_listed_scenarios() {
         let slow = "recovery-time-1b9c2d05";
         assert!(known("recovery-time", &["slow"]).is(slow, "liveness", "slow"));
         assert!(!known("recovery-time", &["slow"]).is(slow, "liveness", "weather"));
@@ -99,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_write_is_known_by_its_fingerprint_alone() {
+    fn safety_violation_matches_only_by_fingerprint() {
         let lost = "last-quorum-audit-1b9c2d05";
         assert!(!known("last-quorum-audit", &["slow"]).is(lost, "safety", "slow"));
         assert!(known(lost, &["slow"]).is(lost, "safety", "slow"));

@@ -1,14 +1,43 @@
-//! What a Synod run looks like to a person or a machine: record types and renderers. Knows no
-//! simulator.
+//! The result types of Synod and their renderers. This crate does not depend on the simulator, so
+//! other tools can use it to read `results.jsonl` and `summary.json`.
 //!
-//! [`record`] and [`line`] are what is kept of a run, [`tally`] adds runs up into a [`summary`] and
-//! [`coverage`] what they came by together, and [`text`], [`markdown`], [`junit`] and [`github`] show
-//! it. [`triage`] makes issues of its failures, with what [`precedes`] them, and [`page`] is what a
-//! person opens to see why a run failed; [`known`] failures count apart. [`hunt`] and [`figure`] are the
-//! tables of planted bugs and of speed, [`certificate`] what an [`ablation`] says of the harness, and
-//! [`difference`] sets two subjects or builds beside each other, and [`track`] one commit beside the last,
-//! by what an operation cost and at which [`pace`] it was answered.
-//! [`escape`] is for whoever writes XML or HTML.
+//! Each run produces a [`record::RunRecord`]. A [`tally::Tally`] aggregates the runs of a sweep
+//! into a [`summary::Summary`], in which failures with the same [`fingerprint`](mod@fingerprint)
+//! form one group:
+//!
+//! ```
+//! use std::collections::BTreeMap;
+//!
+//! use synod_reports::line::ResultLine;
+//! use synod_reports::record::{RunRecord, Verdict};
+//! use synod_reports::summary::{Cost, Ending};
+//! use synod_reports::tally::Tally;
+//!
+//! let mut tally = Tally::new();
+//! for (seed, slot) in [(1, 4), (2, 17)] {
+//!     let mut record = RunRecord::blank("safety/example", seed, Verdict::Safety);
+//!     record.check = Some("agreement".to_owned());
+//!     record.message = Some(format!("two values are committed in slot {slot}"));
+//!     tally.add(&ResultLine::new(record));
+//! }
+//! let summary = tally.finish(&BTreeMap::new(), Cost::default(), false);
+//! assert_eq!(summary.ending(), Ending::Failed);
+//! assert_eq!((summary.failures.len(), summary.failures[0].count), (1, 2));
+//!
+//! let markdown = synod_reports::markdown::summary(&summary, "the example");
+//! assert!(markdown.starts_with("# Synod: failed"));
+//! ```
+//!
+//! | purpose | modules |
+//! |---|---|
+//! | one run | [`record`], [`line`](mod@line), and [`page`] for the HTML report |
+//! | aggregation | [`tally`], [`summary`], [`coverage`], [`waits`], [`pace`] |
+//! | rendering a summary | [`text`], [`markdown`], [`junit`], [`github`] |
+//! | handling failures | [`fingerprint`](mod@fingerprint), [`known`], [`triage`], [`precedes`] |
+//! | detection of injected bugs | [`hunt`], [`ablation`], [`certificate`] |
+//! | comparison and benchmarks | [`difference`], [`track`], [`figure`] |
+//! | JSON Schemas of the files | [`schema`] |
+//! | statistics and formatting | [`interval`], [`table`], [`escape`] |
 
 pub mod ablation;
 pub mod certificate;
@@ -43,6 +72,6 @@ pub mod waits;
 
 pub use fault_entry::FaultEntry;
 
-/// The path of this file as panic locations spell it. The simulator uses it to recognise its own panics.
+/// The path of this file in panic locations. The simulator uses it to recognise its own panics.
 #[doc(hidden)]
 pub const ROOT_FILE: &str = file!();

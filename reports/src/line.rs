@@ -1,46 +1,45 @@
-//! A line of `results.jsonl`: a run's record, and what the totals over many runs need to know
-//! besides.
+//! A line of `results.jsonl`: a run's record, plus the context that aggregation needs.
 
 use serde::{Deserialize, Serialize};
 
 use crate::record::RunRecord;
 
-/// One line. It holds nothing that depends on time, machine or order, so that the file is the same
-/// for any number of jobs.
+/// The result of one run. It does not depend on the clock, the machine or the order of execution,
+/// so the file is identical for any number of jobs.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ResultLine {
-    /// The run.
+    /// The run's verdict and counters.
     #[serde(flatten)]
     pub record: RunRecord,
     /// The fault kinds that the run's plan contains, whether or not they took effect, and the steps
     /// and nemesis faults that they come from, such as `kill (step 2, line 14)`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub planned: Vec<String>,
-    /// The run was made twice and the digests compared.
+    /// Whether the run was executed twice to check determinism.
     #[serde(default, skip_serializing_if = "is_false")]
     pub twice: bool,
-    /// It failed, was made again for its reproducer, and came out otherwise.
+    /// Whether the run failed, but gave a different result when re-run to write its reproducer.
     #[serde(default, skip_serializing_if = "is_false")]
     pub otherwise: bool,
-    /// For a scenario that expects a failure: whether it came.
+    /// Whether the expected failure occurred. Absent unless the scenario expects a failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<bool>,
-    /// How its choices were made: `random`, `priorities` or `branching`. None when its worker was lost.
+    /// The search strategy: `random`, `priorities` or `branching`. Absent if the run was lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strategy: Option<String>,
 }
 
 #[expect(
     clippy::trivially_copy_pass_by_ref,
-    reason = "serde asks for a reference"
+    reason = "serde passes a reference"
 )]
 const fn is_false(value: &bool) -> bool {
     !*value
 }
 
 impl ResultLine {
-    /// The line of a record alone.
+    /// Creates a line that has only a record.
     #[must_use]
     pub const fn new(record: RunRecord) -> Self {
         Self {
@@ -53,7 +52,7 @@ impl ResultLine {
         }
     }
 
-    /// The line as JSON, without its newline.
+    /// Serialises the line as JSON, without a trailing newline.
     ///
     /// # Panics
     /// Never: a record holds strings, integers and finite numbers.
@@ -62,10 +61,10 @@ impl ResultLine {
         serde_json::to_string(self).expect("a record is plain data")
     }
 
-    /// Reads a line.
+    /// Parses a line.
     ///
     /// # Errors
-    /// When it is not a line of `results.jsonl`.
+    /// Fails if `text` is not a valid line of `results.jsonl`.
     pub fn from_json(text: &str) -> Result<Self, serde_json::Error> {
         serde_json::from_str(text)
     }
@@ -78,7 +77,7 @@ pub(crate) mod tests {
     use super::*;
     use crate::record::{Deliveries, Operations, Verdict};
 
-    /// A passing run, for tests here and in the renderers.
+    /// Returns a passing run, for the tests of this crate.
     pub fn line(scenario: &str, seed: u64) -> ResultLine {
         ResultLine::new(RunRecord {
             scenario: scenario.to_owned(),
@@ -115,7 +114,10 @@ pub(crate) mod tests {
                 "chaos".to_owned(),
                 BTreeMap::from([("prepare".to_owned(), "cf".to_owned())]),
             )]),
-            states: vec![7, 70_000 + u32::try_from(seed).expect("a small one")],
+            states: vec![
+                7,
+                70_000 + u32::try_from(seed).expect("test seeds are small"),
+            ],
             unmatched: Vec::new(),
             first_answers: vec![1500, 2000],
             later_answers: vec![400],
@@ -125,7 +127,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_line_comes_back() {
+    fn line_round_trips_and_omits_defaults() {
         let mut full = line("smoke/one", 7);
         full.planned = vec!["kill".to_owned()];
         full.twice = true;
@@ -145,7 +147,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_line_of_before_coverage_is_read() {
+    fn line_without_coverage_fields_is_accepted() {
         let mut old = line("smoke/one", 7);
         (old.record.cells, old.record.states) = Default::default();
         let text = old.to_json();

@@ -1,4 +1,4 @@
-//! A summary for a pull request or a CI page.
+//! Renders a summary as Markdown, for a pull request or a CI job's page.
 
 use crate::fault_entry::FaultEntry;
 use crate::markdown_escape::{code_span, markdown_text, one_line, shortened};
@@ -9,7 +9,7 @@ use crate::text::{coverage, vacuity, verdicts};
 /// The most characters of a failure's message that the table shows.
 const MESSAGE_MAX: usize = 1_000;
 
-/// The summary as Markdown. `title` says what was run, as plain text.
+/// Renders the summary. `title` describes the sweep and is plain text.
 #[must_use]
 pub fn summary(summary: &Summary, title: &str) -> String {
     let mut out = format!(
@@ -42,19 +42,26 @@ pub fn summary(summary: &Summary, title: &str) -> String {
             })
             .collect();
         out.push_str(&table::markdown(
-            &["class", "check", "runs", "first", "message", "reproducer"],
+            &[
+                "class",
+                "check",
+                "runs",
+                "first run",
+                "message",
+                "reproducer",
+            ],
             &rows,
         ));
     }
     if !summary.known.is_empty() {
-        out.push_str("\n## Known\n\n");
+        out.push_str("\n## Known failures\n\n");
         for known in &summary.known {
             out.push_str(&format!("- {}\n", markdown_text(&known.sentence())));
         }
     }
     let gaps = crate::gaps::notes(summary);
     if !summary.vacuous.is_empty() || !gaps.is_empty() {
-        out.push_str("\n## Never happened\n\n");
+        out.push_str("\n## Coverage gaps\n\n");
         for found in &summary.vacuous {
             // The sentence puts the name between single backticks.
             let escaped = Vacuity {
@@ -119,7 +126,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
             bytes(summary.accounted_bytes_max),
         ),
         row(
-            "made twice, mismatched",
+            "determinism re-runs, mismatches",
             format!(
                 "{}, {}",
                 grouped(summary.determinism.checked),
@@ -127,7 +134,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
             ),
         ),
         row(
-            "failure rate of a seed, upper 95 % bound",
+            "failure rate per seed, upper 95 % bound",
             format!("{} %", rounded(summary.residual_risk * 100.0)),
         ),
         row("digest", format!("`{}`", summary.digest)),
@@ -136,7 +143,7 @@ pub fn summary(summary: &Summary, title: &str) -> String {
     out
 }
 
-/// How rare a failure is at least, where none came in enough runs.
+/// Renders the bounds on the failure rate of the scenarios and strategies that had no failure.
 fn without_failure(clean: &WithoutFailure) -> String {
     let strategies = clean.strategies.iter();
     let strategies =
@@ -154,9 +161,9 @@ fn without_failure(clean: &WithoutFailure) -> String {
     if rows.is_empty() {
         return String::new();
     }
-    let heading = ["", "failures", "failure rate of a seed (95 %)"];
+    let heading = ["", "failures", "failure rate per seed (95 % confidence)"];
     format!(
-        "\n## Without a failure\n\n{}",
+        "\n## Scenarios and strategies without failures\n\n{}",
         table::markdown(&heading, &rows)
     )
 }
@@ -165,12 +172,12 @@ fn without_failure(clean: &WithoutFailure) -> String {
 mod tests {
 
     #[test]
-    fn a_summary_reads_well() {
+    fn summary_lists_failures_scenarios_and_coverage() {
         let summary = crate::text::tests::example();
-        let text = super::summary(&summary, "the mix, seeds 0..3");
+        let text = super::summary(&summary, "the default suite, seeds 0..3");
         assert!(
             text.starts_with(
-                "# Synod: failed\n\n3 runs of the mix, seeds 0..3: 2 pass, 1 safety.\n\n## \
+                "# Synod: failed\n\n3 runs of the default suite, seeds 0..3: 2 pass, 1 safety.\n\n## \
                  Failures\n"
             ),
             "{text}"
@@ -187,7 +194,7 @@ mod tests {
             "{text}"
         );
         assert!(
-            text.contains("## Coverage\n\n- never delivered in the chaos"),
+            text.contains("## Coverage\n\n- never delivered in the fault phase"),
             "{text}"
         );
     }

@@ -1,22 +1,24 @@
-//! How long clients wait in a typical run. Over many runs it is a geometric mean: a few long outages, which
-//! any change of an engine brings about in other runs, do not move it.
+//! Client latency in a typical run, as a geometric mean over runs.
+//!
+//! Any change to an engine moves the few long outages to other seeds. A geometric mean is
+//! insensitive to that.
 
 use serde::{Deserialize, Serialize};
 
 use crate::record::Service;
 
-/// Sums over runs, of the logarithms of microseconds of simulated time: each in millionths, so that the order
-/// of runs does not matter.
+/// Sums over runs of `ln(t) * 1,000,000`, where `t` is in microseconds of simulated time. The terms
+/// are rounded to integers, so the sums are independent of the order of runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Pace {
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
-    /// How long the median answer took.
+    /// The sum for each run's median latency.
     pub half: u64,
-    /// How long the slowest took, but for one in a hundred.
+    /// The sum for each run's 99th percentile latency.
     pub most: u64,
-    /// For how long nobody was answered.
+    /// The sum for each run's longest outage.
     pub silence: u64,
 }
 
@@ -29,8 +31,8 @@ impl Pace {
         self.silence += logarithm(service.longest_silence);
     }
 
-    /// The means, in milliseconds: of the median answer, of the slowest but for one in a hundred, and of the
-    /// longest silence. None of no runs.
+    /// Returns the geometric means, in milliseconds, of the median latency, the 99th percentile
+    /// latency and the longest outage. Returns `None` if there are no runs.
     #[must_use]
     #[expect(
         clippy::cast_precision_loss,
@@ -47,7 +49,7 @@ impl Pace {
     clippy::cast_precision_loss,
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "a logarithm of a whole number is below 45, and not below zero"
+    reason = "the logarithm of a positive u64 lies between 0 and 45"
 )]
 fn logarithm(micros: u64) -> u64 {
     ((micros.max(1) as f64).ln() * 1e6).round() as u64
@@ -58,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_run_that_takes_long_does_not_hide_the_others() {
+    fn one_slow_run_does_not_dominate_the_mean() {
         let mut pace = Pace::default();
         assert_eq!(pace.typical(), None);
         for half in [10_000, 10_000, 10_000, 160_000] {

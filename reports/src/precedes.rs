@@ -1,5 +1,5 @@
-//! What the runs that fail in one way have in common, against those of the same scenarios that pass:
-//! which faults and milestones came in all of them, and which in none. An association, and no cause.
+//! Correlates each failure with faults and milestones, by comparing its runs with the passing runs
+//! of the same scenarios. A correlation does not prove a cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,23 +11,23 @@ use crate::fingerprint::fingerprint;
 use crate::record::{RunRecord, Verdict};
 use crate::tally::said;
 
-/// What all failing runs share says something when so many percent at most of the others have it.
-const COMMON_MOST: u64 = 90;
-/// What no failing run has says something when so many percent at least of the others have it.
-const ABSENT_LEAST: u64 = 20;
-/// Of fewer failing runs nothing is said about what they lack.
-const RUNS_LEAST: u64 = 5;
-/// With fewer runs that pass nothing is compared.
-const PASSING_LEAST: u64 = 10;
+/// A feature of all failing runs is reported if at most this percentage of passing runs have it.
+const COMMON_PERCENT_MAX: u64 = 90;
+/// A feature of no failing run is reported if at least this percentage of passing runs have it.
+const ABSENT_PERCENT_MIN: u64 = 20;
+/// The minimum number of failing runs for reporting absent features.
+const FAILING_RUNS_MIN: u64 = 5;
+/// The minimum number of passing runs for any comparison.
+const PASSING_RUNS_MIN: u64 = 10;
 
-/// A fault or a milestone, and how many of the runs that pass have it.
+/// A fault or milestone, and its frequency in passing runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Thing {
-    /// Its name.
+    /// The fault's kind or the milestone's name.
     pub name: String,
-    /// So many have it.
+    /// The number of passing runs in which it occurred.
     pub passing: u64,
-    /// Of so many runs of the same scenarios that pass.
+    /// The total number of passing runs in the scenarios of the failure.
     pub of: u64,
 }
 
@@ -37,59 +37,61 @@ impl Thing {
     }
 }
 
-/// The runs that fail in one way.
+/// The faults and milestones that correlate with one failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Preceded {
-    /// The failure.
+    /// The failure's fingerprint.
     pub fingerprint: String,
-    /// Runs.
+    /// The number of failing runs.
     pub runs: u64,
-    /// Distinct seeds: draws that are independent of each other.
+    /// The number of distinct seeds. Only runs with different seeds are independent samples.
     pub seeds: u64,
-    /// Distinct scenarios.
+    /// The number of distinct scenarios.
     pub scenarios: u64,
-    /// Runs in which no fault took effect.
+    /// The number of failing runs in which no fault took effect.
     pub without_fault: u64,
-    /// What came in all of them, what is rarest elsewhere first.
+    /// The features of every failing run, rarest in passing runs first.
     pub in_all: Vec<Thing>,
-    /// What came in none of them, what is most frequent elsewhere first.
+    /// The features of no failing run, most frequent in passing runs first.
     pub in_none: Vec<Thing>,
 }
 
-/// Runs that are compared.
+/// The frequencies of faults and milestones in a group of runs.
 #[derive(Default)]
-struct Compared {
+struct RunGroup {
     runs: u64,
-    /// In how many of them each fault took effect, and each milestone was reached.
-    came: BTreeMap<String, u64>,
+    /// For each fault and milestone, the number of runs in which it occurred.
+    occurrences: BTreeMap<String, u64>,
 }
 
-impl Compared {
+impl RunGroup {
     fn add(&mut self, record: &RunRecord) {
         self.runs += 1;
-        let came = record.faults.iter().chain(&record.milestones);
-        for (name, _) in came.filter(|(name, times)| **times > 0 && !FaultEntry::is_key(name)) {
-            *entry(&mut self.came, name) += 1;
+        let occurrences = record.faults.iter().chain(&record.milestones);
+        for (name, _) in
+            occurrences.filter(|(name, times)| **times > 0 && !FaultEntry::is_key(name))
+        {
+            *entry(&mut self.occurrences, name) += 1;
         }
     }
 }
 
-/// Runs that fail in one way.
+/// The runs that share a fingerprint.
 #[derive(Default)]
-struct Failing {
-    all: Compared,
+struct FailingRuns {
+    all: RunGroup,
     seeds: BTreeSet<u64>,
     scenarios: BTreeSet<String>,
     without_fault: u64,
 }
 
-/// Runs so far, of which none is kept.
+/// Accumulates the counters for the correlations, without storing the runs.
 #[derive(Default)]
 pub struct Precedes {
-    /// Those that pass, by scenario.
-    passing: BTreeMap<String, Compared>,
-    /// The others by their failures, in the order of their first ones.
-    failing: Vec<(String, Failing)>,
+    /// The passing runs, by scenario.
+    passing: BTreeMap<String, RunGroup>,
+    /// The failing runs, by fingerprint, in order of first occurrence.
+    failing: Vec<(String, FailingRuns)>,
 }
 
 impl Precedes {
@@ -105,7 +107,7 @@ impl Precedes {
         let name = fingerprint(check, message);
         let known = self.failing.iter().position(|(known, _)| *known == name);
         let place = known.unwrap_or_else(|| {
-            self.failing.push((name, Failing::default()));
+            self.failing.push((name, FailingRuns::default()));
             self.failing.len() - 1
         });
         let (_, failing) = &mut self.failing[place];
@@ -115,37 +117,43 @@ impl Precedes {
         failing.without_fault += u64::from(record.faults.values().all(|times| *times == 0));
     }
 
-    /// Each failure, in the order of their first runs.
+    /// Returns the correlations of each failure, in order of first occurrence.
     #[must_use]
     pub fn found(&self) -> Vec<Preceded> {
         let all = self.failing.iter();
         all.map(|(name, failing)| self.of(name, failing)).collect()
     }
 
-    fn of(&self, name: &str, failing: &Failing) -> Preceded {
+    fn of(&self, name: &str, failing: &FailingRuns) -> Preceded {
         let scenarios = failing.scenarios.iter();
-        let passing: Vec<&Compared> = scenarios.filter_map(|one| self.passing.get(one)).collect();
-        let (here, runs) = (&failing.all.came, failing.all.runs);
+        let passing: Vec<&RunGroup> = scenarios.filter_map(|one| self.passing.get(one)).collect();
+        let (here, runs) = (&failing.all.occurrences, failing.all.runs);
         let of = passing.iter().map(|one| one.runs).sum();
         let thing = |name: &String| Thing {
             name: name.clone(),
-            passing: passing.iter().filter_map(|one| one.came.get(name)).sum(),
+            passing: passing
+                .iter()
+                .filter_map(|one| one.occurrences.get(name))
+                .sum(),
             of,
         };
-        let compares = of >= PASSING_LEAST;
+        let compares = of >= PASSING_RUNS_MIN;
         let mut in_all: Vec<Thing> = here
             .iter()
             .filter(|(_, times)| compares && **times == runs)
             .map(|(name, _)| thing(name))
-            .filter(|thing| thing.percent() <= COMMON_MOST)
+            .filter(|thing| thing.percent() <= COMMON_PERCENT_MAX)
             .collect();
         in_all.sort_by_key(|thing| thing.passing);
-        let there: BTreeSet<&String> = passing.iter().flat_map(|one| one.came.keys()).collect();
+        let there: BTreeSet<&String> = passing
+            .iter()
+            .flat_map(|one| one.occurrences.keys())
+            .collect();
         let mut in_none: Vec<Thing> = there
             .into_iter()
-            .filter(|name| compares && runs >= RUNS_LEAST && !here.contains_key(*name))
+            .filter(|name| compares && runs >= FAILING_RUNS_MIN && !here.contains_key(*name))
             .map(thing)
-            .filter(|thing| thing.percent() >= ABSENT_LEAST)
+            .filter(|thing| thing.percent() >= ABSENT_PERCENT_MIN)
             .collect();
         in_none.sort_by_key(|thing| std::cmp::Reverse(thing.passing));
         Preceded {
@@ -161,13 +169,13 @@ impl Precedes {
 }
 
 impl Preceded {
-    /// In words, a sentence a line.
+    /// Describes the correlations, one sentence per line.
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         let mut lines = Vec::new();
         if self.without_fault > 0 {
             lines.push(format!(
-                "In {} of {} no fault took effect at all.",
+                "No fault took effect in {} of {} failing runs.",
                 self.without_fault, self.runs
             ));
         }
@@ -175,15 +183,21 @@ impl Preceded {
             let one = |thing: &Thing| {
                 let Thing { name, passing, of } = thing;
                 let percent = thing.percent();
-                format!("{name} ({passing} of {of} that pass, {percent} %)")
+                format!("{name} ({passing} of {of} passing runs, {percent} %)")
             };
             things.iter().map(one).collect::<Vec<_>>().join(", ")
         };
         if !self.in_all.is_empty() && self.runs > 1 {
-            lines.push(format!("All of them had: {}.", named(&self.in_all)));
+            lines.push(format!(
+                "Present in every failing run: {}.",
+                named(&self.in_all)
+            ));
         }
         if !self.in_none.is_empty() {
-            lines.push(format!("None of them had: {}.", named(&self.in_none)));
+            lines.push(format!(
+                "Absent from every failing run: {}.",
+                named(&self.in_none)
+            ));
         }
         lines
     }
@@ -204,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn what_failing_runs_share_is_named_with_how_frequent_it_is_elsewhere() {
+    fn correlated_faults_are_listed_with_their_frequency_in_passing_runs() {
         let run = |seed: u64, fails: bool, faults: &[&str]| {
             let mut line = line("safety/x", seed);
             if fails {
@@ -225,7 +239,7 @@ mod tests {
         let [few] = &preceded(&lines)[..] else {
             panic!("one failure");
         };
-        assert_eq!(few.sentences(), [""; 0], "nine runs that pass say nothing");
+        assert_eq!(few.sentences(), [""; 0], "nine passing runs are too few");
         lines.push(run(14, false, &["kill", "lose"]));
         lines.push({
             let mut other = run(15, false, &[]);
@@ -242,16 +256,19 @@ mod tests {
         assert_eq!(
             one.sentences(),
             [
-                "All of them had: kill (2 of 10 that pass, 20 %).",
-                "None of them had: pause (8 of 10 that pass, 80 %)."
+                "Present in every failing run: kill (2 of 10 passing runs, 20 %).",
+                "Absent from every failing run: pause (8 of 10 passing runs, 80 %)."
             ],
-            "every run had lose"
+            "`lose` occurs in every run, so it is not listed"
         );
         lines.push(run(16, true, &[]));
         let [one] = &preceded(&lines)[..] else {
             panic!("one failure");
         };
-        assert_eq!(one.sentences()[0], "In 1 of 6 no fault took effect at all.");
+        assert_eq!(
+            one.sentences()[0],
+            "No fault took effect in 1 of 6 failing runs."
+        );
         assert!(one.in_all.is_empty());
     }
 }

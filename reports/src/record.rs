@@ -1,4 +1,4 @@
-//! What is kept of one run: a line of `results.jsonl`.
+//! The verdict and counters of one run, as stored in `results.jsonl`.
 
 use std::collections::BTreeMap;
 
@@ -9,25 +9,25 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Verdict {
-    /// Every check passed (or the failure that the scenario expects came).
+    /// Every check passed, or the failure that the scenario expects occurred.
     Pass,
-    /// A safety property failed, or a contract broke.
+    /// A safety property or an assertion in the engine was violated.
     Safety,
-    /// The cluster made no progress though it should have.
+    /// The cluster did not make the required progress.
     Liveness,
     /// A scripted expectation did not hold.
     Expectation,
-    /// The subject panicked.
+    /// The system under test panicked.
     Panic,
-    /// The run hung, crashed its worker twice, or passed its memory: the check says which.
+    /// The run hung, crashed its worker twice, or ran out of memory. The `check` field says which.
     Lost,
-    /// The subject halted or stalled, and the ledger of damage explains it.
+    /// The system under test halted or stalled, and injected disk corruption explains that.
     Excused,
-    /// A budget ran out before the checks could say.
+    /// The checks reached no verdict, for example because a budget ran out.
     Inconclusive,
-    /// Something that had to happen never did.
+    /// A required fault, milestone or other event never occurred.
     Vacuous,
-    /// The same run gave two digests.
+    /// Two executions of the same run gave different digests.
     Nondeterministic,
 }
 
@@ -46,7 +46,7 @@ impl Verdict {
         Self::Nondeterministic,
     ];
 
-    /// Its name in JSON.
+    /// Returns the verdict's name in JSON.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -63,7 +63,7 @@ impl Verdict {
         }
     }
 
-    /// Whether it makes a sweep exit 1.
+    /// Returns whether the verdict makes a sweep exit with status 1.
     #[must_use]
     pub const fn is_failure(self) -> bool {
         matches!(
@@ -73,30 +73,30 @@ impl Verdict {
     }
 }
 
-/// The digest of a run that has none, because it did not come to an end.
+/// The placeholder digest of a run that did not finish.
 pub const NO_DIGEST: &str = "0000000000000000";
 
-/// How often nodes in each role got a message.
+/// Counts of message deliveries, by the role of the receiving replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Deliveries {
-    /// Nodes that led.
+    /// The count for leaders.
     pub leader: u64,
-    /// Nodes that campaigned, and did not lead yet.
+    /// The count for candidates.
     pub candidate: u64,
-    /// All others.
+    /// The count for all other replicas.
     pub follower: u64,
 }
 
 impl Deliveries {
-    /// Adds others.
+    /// Adds the counts of `other`.
     pub const fn add(&mut self, other: &Self) {
         self.leader += other.leader;
         self.candidate += other.candidate;
         self.follower += other.follower;
     }
 
-    /// One for each role of which the initial is here.
+    /// Returns a count of 1 for each role whose initial (`l`, `c` or `f`) is in `roles`.
     #[must_use]
     pub fn of_initials(roles: &str) -> Self {
         let one = |initial| u64::from(roles.contains(initial));
@@ -107,14 +107,14 @@ impl Deliveries {
         }
     }
 
-    /// The initials of the roles that got some: `lcf` for all of them.
+    /// Returns the initials of the roles with a non-zero count, such as `lcf`.
     #[must_use]
     pub fn initials(&self) -> String {
         let some = self.by_role().into_iter().filter(|(_, times)| *times > 0);
         some.filter_map(|(role, _)| role.chars().next()).collect()
     }
 
-    /// Each role with its count.
+    /// Returns each role's name and count.
     #[must_use]
     pub const fn by_role(&self) -> [(&'static str, u64); 3] {
         [
@@ -125,43 +125,44 @@ impl Deliveries {
     }
 }
 
-/// By phase of a run and kind of message, the initials of the roles in which nodes got one.
+/// By phase of a run and message type, the initials of the roles that received such a message.
 pub type Cells = BTreeMap<String, BTreeMap<String, String>>;
 
-/// How clients' operations of one kind went.
+/// Counts of client operations of one kind.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Operations {
-    /// How many were sent.
+    /// The number of operations invoked.
     pub sent: u64,
-    /// How many of them were executed and answered, a compare-and-set that found another value too.
+    /// The number of operations executed and answered, including a compare-and-set that found
+    /// another value.
     pub answered: u64,
 }
 
 impl Operations {
-    /// Adds others.
+    /// Adds the counts of `other`.
     pub const fn add(&mut self, other: &Self) {
         self.sent += other.sent;
         self.answered += other.answered;
     }
 }
 
-/// What replicas did for operations, in a run or in many.
+/// The work that replicas did for client operations, in one run or many.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Costs {
-    /// Operations that took effect and were answered, those of checks as well.
+    /// The number of operations executed and answered, including those issued by checks.
     pub answered: u64,
-    /// Messages that replicas sent to each other.
+    /// The number of messages between replicas.
     pub messages: u64,
-    /// The bytes of these.
+    /// The total size of the messages between replicas, in bytes.
     pub bytes: u64,
-    /// Syncs of files and of names.
+    /// The number of file and directory fsyncs.
     pub syncs: u64,
 }
 
 impl Costs {
-    /// Adds others.
+    /// Adds the counts of `other`.
     pub const fn add(&mut self, other: &Self) {
         self.answered += other.answered;
         self.messages += other.messages;
@@ -169,7 +170,7 @@ impl Costs {
         self.syncs += other.syncs;
     }
 
-    /// What an operation cost: messages, bytes and syncs.
+    /// Returns the messages, bytes and fsyncs per answered operation.
     #[must_use]
     #[expect(
         clippy::cast_precision_loss,
@@ -181,32 +182,32 @@ impl Costs {
     }
 }
 
-/// What clients saw of a run, and what the replicas did for it. Times are microseconds of simulated
+/// The service that clients received in a run, and its cost. Times are microseconds of simulated
 /// time.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Service {
-    /// A hash of what each client asked and heard, in its order, whatever the time: 16 hexadecimal
-    /// digits.
+    /// A hash of each client's operations and results in program order, ignoring their times, as 16
+    /// hexadecimal digits.
     pub answers: String,
-    /// How long the median answer took.
+    /// The median latency.
     pub wait_p50: u64,
-    /// How long the slowest took, but for one in a hundred.
+    /// The 99th percentile latency.
     pub wait_p99: u64,
-    /// How long the slowest took.
+    /// The maximum latency.
     pub wait_max: u64,
-    /// For how long, at the most, somebody waited and nobody was answered.
+    /// The longest outage: an interval in which a client was waiting and no client got a reply.
     pub longest_silence: u64,
-    /// What the replicas did for it.
+    /// The work that the replicas did.
     #[serde(flatten)]
     pub costs: Costs,
 }
 
-/// One run: a (scenario, seed), its verdict and its counters.
+/// The verdict and counters of one run.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RunRecord {
-    /// `safety/stale-read`.
+    /// The scenario's name, such as `safety/stale-read`.
     pub scenario: String,
     /// The seed.
     pub seed: u64,
@@ -215,69 +216,68 @@ pub struct RunRecord {
     /// The check that failed: `linearizability`, `agreement`, `progress`, `panic`, ...
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub check: Option<String>,
-    /// What it says, for people.
+    /// The human-readable failure message.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub message: Option<String>,
     /// The trace digest, 16 hexadecimal digits.
     pub digest: String,
-    /// Events of the main run.
+    /// The number of events, excluding audit forks.
     pub events: u64,
-    /// Messages that reached a replica or a client in the main run; forks for audits are not
-    /// counted.
+    /// The number of messages delivered to a replica or a client, excluding audit forks.
     pub messages_delivered: u64,
-    /// Simulated seconds of the main run.
+    /// The simulated time in seconds, excluding audit forks.
     pub virtual_seconds: f64,
-    /// Client operations invoked.
+    /// The number of client operations invoked.
     pub client_operations: u64,
-    /// Kind of operation: how those of the workload went.
+    /// The workload's operations, by kind.
     #[serde(default)]
     pub operations: BTreeMap<String, Operations>,
-    /// Forks of the last-quorum audit that were judged.
+    /// The number of forks that the last-quorum audit checked.
     #[serde(default)]
     pub audits: u64,
-    /// Accounted bytes at the end.
+    /// The simulator's accounted memory at the end of the run, in bytes.
     #[serde(default)]
     pub accounted_bytes: u64,
     /// How often each fault kind took effect.
     pub faults: BTreeMap<String, u64>,
     /// How often each milestone was reached.
     pub milestones: BTreeMap<String, u64>,
-    /// How often each check that judged compared something. One that never did is there with 0.
+    /// The number of comparisons that each enabled check made. A check that made none has 0.
     #[serde(default)]
     pub checks: BTreeMap<String, u64>,
-    /// Kind of message between replicas: how often a leader, a candidate and a follower got one.
-    /// Empty when nobody can read the subject's messages, or nothing tells of roles.
+    /// The deliveries between replicas, by message type and receiver role. Empty if the engine's
+    /// messages cannot be decoded or its roles are unknown.
     #[serde(default)]
     pub deliveries: BTreeMap<String, Deliveries>,
-    /// Phase (`chaos`, `recovery`, `closing`) and kind of message: the roles that it reached then,
-    /// as `l`, `c` and `f`. What reached nobody is left out.
+    /// By phase (`chaos`, `recovery`, `closing`) and message type, the roles that received such a
+    /// message: `l` (leader), `c` (candidate), `f` (follower). Undelivered types are omitted.
     #[serde(skip_serializing_if = "BTreeMap::is_empty", default)]
     pub cells: Cells,
-    /// Hashes of coarse states that the run came by, in that order, the first 256 distinct ones: for
-    /// each replica, whoever it is, whether it is up, its role, how its ballot stands to the others',
-    /// whether it lags and whom it can talk to. Empty where nothing tells of roles.
+    /// The hashes of the first 256 distinct abstract cluster states, in order of first visit. A
+    /// state ignores replica ids. For each replica it has whether it is up, its role, the rank of
+    /// its ballot, whether it lags, and its connectivity. Empty if roles are unknown.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub states: Vec<u32>,
-    /// How long each client waited, from the heal on, for the answer to its first write, in
-    /// microseconds of simulated time.
+    /// For each client, the time from the heal to the reply to its first write, in microseconds of
+    /// simulated time.
     #[serde(default)]
     pub first_answers: Vec<u64>,
-    /// How long clients waited for answers to the writes that came after.
+    /// The latencies of the later writes after the heal, in microseconds of simulated time.
     #[serde(default)]
     pub later_answers: Vec<u64>,
-    /// What clients saw, and what it cost; none of a run that has no end.
+    /// The client-visible service and its cost. Absent if the run did not finish.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub service: Option<Service>,
-    /// Branches and overrides of the plan that named what never came.
+    /// The branches and overrides of the plan whose target was never reached.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     pub unmatched: Vec<String>,
-    /// The planted bug's guard: times (reached, triggered).
+    /// How often the injected bug's code was reached, and how often it changed the behaviour.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub bug: Option<(u64, u64)>,
 }
 
 impl RunRecord {
-    /// A run of which nothing is known but how it ended.
+    /// Creates a record with a verdict, no digest, and all counters at zero.
     #[must_use]
     pub fn blank(scenario: &str, seed: u64, verdict: Verdict) -> Self {
         Self {

@@ -1,15 +1,17 @@
-//! The JSON Schemas (draft 2020-12) of what a sweep and a trace write, for those who read it with
-//! other tools. Those of `summary.json` and of the lines of `results.jsonl` are made of the types;
-//! that of the events is written by hand, because their types are the simulator's. None of them
-//! forbids fields that it does not name: later versions of the same format may have more.
+//! The JSON Schemas (draft 2020-12) of the files that a sweep and a trace write.
+//!
+//! The schemas of `summary.json` and `results.jsonl` are generated from this crate's types by its
+//! tests. The event schema is maintained manually, because its types belong to the simulator. All
+//! schemas allow additional fields, which later releases may add without changing the format
+//! number.
 
-/// Of `summary.json`, and of what `sweep --format json` prints.
+/// The schema of `summary.json` and of the output of `sweep --format json`.
 pub const SUMMARY: &str = include_str!("../schema/summary.json");
 
-/// Of a line of `results.jsonl`, and of what `sweep --format jsonl` prints.
+/// The schema of a line of `results.jsonl` or of the output of `sweep --format jsonl`.
 pub const RESULTS: &str = include_str!("../schema/results.json");
 
-/// Of a line of what `trace --as jsonl` writes.
+/// The schema of a line of the output of `trace --as jsonl`.
 pub const EVENTS: &str = include_str!("../schema/events.json");
 
 #[cfg(test)]
@@ -22,7 +24,7 @@ mod tests {
     use crate::line::ResultLine;
     use crate::summary::{FORMAT, Summary};
 
-    /// The schema of what is written of this type.
+    /// Generates the schema of the serialised form of `T`.
     fn text<T: JsonSchema>(name: &str, title: &str) -> String {
         let settings = SchemaSettings::draft2020_12().for_serialize();
         let schema = settings.into_generator().into_root_schema_for::<T>();
@@ -31,11 +33,11 @@ mod tests {
             "$id": format!("urn:synod:{name}:{FORMAT}"),
             "title": title,
         });
-        let fields = text.as_object_mut().expect("it has fields");
+        let fields = text.as_object_mut().expect("a schema is an object");
         for (key, mut value) in schema
             .to_value()
             .as_object()
-            .expect("it has fields")
+            .expect("a schema is an object")
             .clone()
         {
             unwrap_lines(&mut value);
@@ -44,7 +46,7 @@ mod tests {
         format!("{text:#}\n")
     }
 
-    /// A comment's lines end where the source's do.
+    /// Joins the lines of each description, which inherits the line breaks of its doc comment.
     fn unwrap_lines(schema: &mut Value) {
         match schema {
             Value::Object(fields) => {
@@ -62,23 +64,23 @@ mod tests {
         }
     }
 
-    /// Where the file is another it is written anew, and the test fails once.
-    fn check<T: JsonSchema>(name: &str, title: &str, file: &str) {
-        let made = text::<T>(name, title);
-        if made != file {
+    /// If the schema file is outdated, regenerates it and fails once.
+    fn check<T: JsonSchema>(name: &str, title: &str, committed: &str) {
+        let generated = text::<T>(name, title);
+        if generated != committed {
             let path = format!("{}/schema/{name}.json", env!("CARGO_MANIFEST_DIR"));
-            std::fs::write(&path, made).expect("it can be written");
-            panic!("{path} was not that of the types, and is now: look at it, and commit it");
+            std::fs::write(&path, generated).expect("the schema file is writable");
+            panic!("{path} was outdated and has been regenerated: review and commit it");
         }
     }
 
     #[test]
-    fn the_schema_of_a_summary_is_that_of_its_type() {
+    fn summary_schema_is_current() {
         check::<Summary>("summary", "summary.json of Synod, format 1", SUMMARY);
     }
 
     #[test]
-    fn the_schema_of_a_result_is_that_of_its_type() {
+    fn results_schema_is_current() {
         check::<ResultLine>(
             "results",
             "A line of results.jsonl of Synod, format 1",

@@ -14,14 +14,14 @@ use crate::waits::Waits;
 /// The version of `summary.json`, `run.json` and `results.jsonl`.
 pub const FORMAT: u32 = 1;
 
-/// From so many runs on, a milestone or a fault that never came makes a sweep vacuous.
+/// The number of runs from which a missing milestone or an ineffective fault makes a sweep vacuous.
 pub const FLOOR_RUNS: u64 = 200;
 
-/// From [`FLOOR_RUNS`] on, a check that compared nothing but in one run of so many makes a sweep
-/// vacuous too.
+/// From [`FLOOR_RUNS`] runs on, a sweep is also vacuous if a check made comparisons in at most one
+/// in this many runs.
 pub const CHECKS_IN: u64 = 100;
 
-/// How many runs ended in each way.
+/// The number of runs with each verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[expect(missing_docs, reason = "the names are those of `Verdict`")]
@@ -40,7 +40,7 @@ pub struct Verdicts {
 }
 
 impl Verdicts {
-    /// The count of one verdict, to change.
+    /// Returns a mutable reference to the count of `verdict`.
     pub const fn of_mut(&mut self, verdict: Verdict) -> &mut u64 {
         match verdict {
             Verdict::Pass => &mut self.pass,
@@ -56,44 +56,44 @@ impl Verdicts {
         }
     }
 
-    /// The count of one verdict.
+    /// Returns the count of `verdict`.
     #[must_use]
     pub const fn of(mut self, verdict: Verdict) -> u64 {
         *self.of_mut(verdict)
     }
 
-    /// Runs in which a property failed, and lost ones.
+    /// Returns the number of failing runs, including lost runs.
     #[must_use]
     pub const fn failed(&self) -> u64 {
         self.safety + self.liveness + self.expectation + self.panic + self.lost
     }
 }
 
-/// Failures that look alike.
+/// A group of failing runs that share a fingerprint.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Failure {
-    /// Joins the check, its normalised message and the panic site.
+    /// The check's name and a hash of the normalised message and panic location.
     pub fingerprint: String,
     /// The verdict's name: `safety`, `liveness`, ...
     pub class: String,
     /// The check that failed.
     pub check: String,
-    /// What the first run said.
+    /// The first run's failure message.
     pub message: String,
     /// The first run's scenario.
     pub scenario: String,
     /// The first run's seed.
     pub seed: u64,
-    /// How many runs failed like this.
+    /// The number of runs with this fingerprint.
     pub count: u64,
-    /// The reproducer of the first run, from the folder that the summary is in. None when it could
-    /// not be written.
+    /// The path of the first run's reproducer, relative to the summary's directory. Null if no
+    /// reproducer was written.
     pub repro: Option<String>,
 }
 
 impl Failure {
-    /// Whether one of these is this failure, in that scenario.
+    /// Returns whether an entry of `known` matches this failure in `scenario`.
     #[must_use]
     pub fn is_among(&self, known: &[Known], scenario: &str) -> bool {
         known
@@ -102,7 +102,7 @@ impl Failure {
     }
 }
 
-/// Something that had to happen and never did.
+/// A required fault, milestone, check or operation that a sweep did not exercise.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Vacuity {
@@ -110,20 +110,20 @@ pub struct Vacuity {
     pub what: String,
     /// The fault's or the operation's kind, or the milestone's or the check's name.
     pub name: String,
-    /// The scenario that asked for it; none: all scenarios together.
+    /// The scenario that requires it. Null if the finding applies to all scenarios combined.
     pub scenario: Option<String>,
-    /// In so many runs that asked for it, or whose clients sent it, or that passed with this check
-    /// among the judges.
+    /// The number of runs that planned the fault, required the milestone, invoked the operation, or
+    /// passed with the check enabled.
     pub runs: u64,
 }
 
-/// How many runs were made twice.
+/// The results of the determinism check, which executes some runs twice.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Determinism {
-    /// Runs made twice.
+    /// The number of runs executed twice.
     pub checked: u64,
-    /// Of these, so many came out in two ways.
+    /// The number of runs whose two executions differed.
     pub mismatched: u64,
 }
 
@@ -131,56 +131,56 @@ pub struct Determinism {
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ScenarioTotals {
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
-    /// Runs in which a property failed.
+    /// The number of failing runs.
     pub failed: u64,
-    /// Fingerprint: runs that failed, or said nothing, like this.
+    /// The number of failing or inconclusive runs, by fingerprint.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub failures: BTreeMap<String, u64>,
-    /// Runs with the failure that the scenario expects.
+    /// The number of runs with the failure that the scenario expects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<u64>,
-    /// Fault kind, step or nemesis fault: runs whose plan contained it.
+    /// For each fault kind, step and nemesis fault, the number of runs whose plan contained it.
     pub planned: BTreeMap<String, u64>,
-    /// Fault kind, step or nemesis fault: times it took effect.
+    /// For each fault kind, step and nemesis fault, the number of times that it took effect.
     pub faults: BTreeMap<String, u64>,
-    /// Milestone: runs that reached it. A required milestone that no run reached has 0.
+    /// The number of runs that reached each milestone. An unreached required milestone has 0.
     pub milestones: BTreeMap<String, u64>,
-    /// Check: how often it looked. Contracts are not counted.
+    /// The activity of each check. Assertions in the engine are not counted.
     #[serde(default)]
     pub checks: BTreeMap<String, Checked>,
-    /// Kind of message between replicas: how often it reached a node in each role.
+    /// The deliveries between replicas, by message type and receiver role.
     #[serde(default)]
     pub deliveries: BTreeMap<String, Deliveries>,
-    /// Kind of operation: how those of the workload went.
+    /// The workload's operations, by kind.
     #[serde(default)]
     pub operations: BTreeMap<String, Operations>,
-    /// Kind of operation: runs whose workload sent some.
+    /// For each kind of operation, the number of runs whose workload invoked it.
     #[serde(default)]
     pub operated: BTreeMap<String, u64>,
-    /// How long clients waited, from the heal on, for their first answers.
+    /// The time from the heal to the reply to each client's first write.
     #[serde(default)]
     pub first_answers: Waits,
-    /// How long they waited for those that came after.
+    /// The latency of the later writes after the heal.
     #[serde(default)]
     pub later_answers: Waits,
 }
 
-/// How often a check looked.
+/// The activity of one check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Checked {
-    /// Runs that passed, with this check among the judges.
+    /// The number of passing runs in which the check was enabled.
     pub judged: u64,
-    /// Of these, runs in which it compared something.
+    /// The number of those runs in which the check made at least one comparison.
     pub compared: u64,
-    /// How often it compared something, over all runs, those that failed too.
+    /// The total number of comparisons in all runs, including failing runs.
     pub times: u64,
 }
 
 impl Checked {
-    /// Adds others.
+    /// Adds the counts of `other`.
     pub const fn add(&mut self, other: &Self) {
         self.judged += other.judged;
         self.compared += other.compared;
@@ -188,57 +188,57 @@ impl Checked {
     }
 }
 
-/// Runs of one sort, none of which failed.
+/// The runs of a scenario or strategy that had no failure.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Clean {
-    /// Runs that came to a verdict.
+    /// The number of runs that reached a verdict.
     pub runs: u64,
-    /// The upper 95 % bound on the failure rate of a seed.
+    /// The upper 95 % confidence bound on the failure rate per seed.
     pub residual_risk: f64,
 }
 
-/// Where nothing failed, in 200 runs or more. What is known counts as a failure here, and a scenario
-/// that expects one is not among these.
+/// The scenarios and strategies with at least 200 runs and no failure. Known failures count as
+/// failures here, and scenarios that expect a failure are excluded.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct WithoutFailure {
-    /// By scenario.
+    /// The bounds by scenario.
     pub scenarios: BTreeMap<String, Clean>,
-    /// By how choices were made: `random`, `priorities`, `branching`. None when a run was lost, whose
-    /// strategy nobody knows.
+    /// The bounds by search strategy: `random`, `priorities` or `branching`. Empty if a run was
+    /// lost, because its strategy is unknown.
     pub strategies: BTreeMap<String, Clean>,
 }
 
-/// What a scenario asks of all its runs together.
+/// The requirements that a scenario places on its runs as a whole.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Demand {
-    /// Milestones that some run must reach.
+    /// The milestones that at least one run must reach.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub milestones: Vec<String>,
     /// The check that must fail.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expect_failure: Option<String>,
-    /// In at least so many of a million runs.
+    /// The minimum rate of the expected failure, in parts per million.
     #[serde(default)]
     pub at_least_ppm: u32,
 }
 
-/// What a sweep cost. Nothing else in a summary depends on the machine or the moment.
+/// The resources that a sweep used. No other part of a summary depends on the machine or the clock.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 pub struct Cost {
-    /// User and system seconds of all processes.
+    /// The user and system CPU time of all processes, in seconds.
     pub cpu_seconds: f64,
-    /// Seconds from start to end; for merged shards, of all of them together.
+    /// The wall-clock time in seconds. For merged shards, it is the sum over the shards.
     pub wall_seconds: f64,
-    /// The largest resident set of a process, where the system tells.
+    /// The peak resident set size of any process, if the operating system reports it.
     pub peak_rss_bytes: Option<u64>,
-    /// Scenario: CPU seconds of its runs.
+    /// The CPU seconds of each scenario's runs.
     pub by_scenario: BTreeMap<String, f64>,
 }
 
 impl Cost {
-    /// Adds the runs of another.
+    /// Adds CPU seconds per scenario.
     pub fn add_by_scenario(&mut self, other: &BTreeMap<String, f64>) {
         for (scenario, seconds) in other {
             *self.by_scenario.entry(scenario.clone()).or_default() += seconds;
@@ -246,25 +246,25 @@ impl Cost {
     }
 }
 
-/// How a sweep ended, in a word: the worst that is true of it.
+/// The overall result of a sweep. The first variant that applies is used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Ending {
-    /// A run came out in two ways.
+    /// Two executions of a run differed.
     Nondeterministic,
-    /// A property failed.
+    /// A run failed, and the failure is not known.
     Failed,
-    /// It was ended before its time.
+    /// The sweep was interrupted.
     Interrupted,
-    /// Nothing ran, or something that had to happen never did.
+    /// There were no runs, or a required fault, milestone, check or operation was not exercised.
     Vacuous,
-    /// A budget ran out.
+    /// A run was inconclusive.
     Inconclusive,
-    /// Every run passed.
+    /// No run had an unknown failure, and none of the above applies.
     Passed,
 }
 
 impl Ending {
-    /// The word.
+    /// Returns the result's name in lower case.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -278,95 +278,96 @@ impl Ending {
     }
 }
 
-/// What many runs add up to.
+/// The totals of a sweep.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Summary {
     /// The version of this format.
     pub format: u32,
-    /// Runs made.
+    /// The number of runs.
     pub runs: u64,
-    /// How they ended.
+    /// The number of runs with each verdict.
     pub verdicts: Verdicts,
-    /// Distinct failures, in the order of their first runs.
+    /// The distinct failures, in order of first occurrence.
     pub failures: Vec<Failure>,
-    /// Known failures, which do not count, those that did not come too.
+    /// The known failures, which do not fail the sweep. Those that did not occur are listed too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<Known>,
-    /// Why runs said nothing, in the order of the first of each.
+    /// The distinct reasons for inconclusive runs, in order of first occurrence.
     #[serde(default)]
     pub undecided: Vec<Failure>,
-    /// What never happened though it had to.
+    /// The required faults, milestones, checks and operations that were not exercised.
     pub vacuous: Vec<Vacuity>,
-    /// Checks that found nothing to judge in the engine, each with what it does not show: `media`.
+    /// The checks that could not run on this engine, each with its missing input: `media` (a disk
+    /// reader), `facts` (instrumentation events) or `facts of ballots`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unjudged: BTreeMap<String, String>,
-    /// User and system seconds of all processes.
+    /// The user and system CPU time of all processes, in seconds.
     pub cpu_seconds: f64,
-    /// Seconds from start to end.
+    /// The wall-clock time, in seconds.
     pub wall_seconds: f64,
-    /// Scenario: CPU seconds of its runs.
+    /// The CPU seconds of each scenario's runs.
     #[serde(default)]
     pub cpu_seconds_by_scenario: BTreeMap<String, f64>,
-    /// Simulated seconds.
+    /// The total simulated time, in seconds.
     pub virtual_seconds: f64,
-    /// Messages that reached a replica or a client.
+    /// The number of messages delivered to a replica or a client.
     pub messages_delivered: u64,
-    /// Events.
+    /// The number of simulated events.
     pub events: u64,
-    /// Operations that clients invoked.
+    /// The number of client operations invoked.
     pub client_operations: u64,
-    /// Kind of operation: how those of the workload went.
+    /// The workload's operations, by kind.
     #[serde(default)]
     pub operations: BTreeMap<String, Operations>,
-    /// What replicas did for operations that were answered.
+    /// The work that replicas did for the answered operations.
     #[serde(default)]
     pub costs: Costs,
-    /// How long clients waited in a typical run.
+    /// The client latency of a typical run.
     #[serde(default)]
     pub pace: Pace,
-    /// Forks of the last-quorum audit that were judged.
+    /// The number of forks that the last-quorum audit checked.
     pub audits: u64,
-    /// The largest resident set of a process, null where the system does not tell.
+    /// The peak resident set size of any process. Null if the operating system does not report it.
     pub peak_rss_bytes: Option<u64>,
-    /// The largest accounted memory of a run.
+    /// The largest accounted memory of any run, in bytes.
     pub accounted_bytes_max: u64,
-    /// The upper 95 % bound on the failure rate of a seed.
+    /// The upper 95 % confidence bound on the failure rate per seed.
     pub residual_risk: f64,
-    /// The same for each scenario and each strategy, where it says something.
+    /// The bound on the failure rate for each scenario and strategy that had no failure.
     #[serde(default)]
     pub without_failure: WithoutFailure,
-    /// Fault kind: times it took effect.
+    /// The number of times that each kind of fault took effect.
     pub faults: BTreeMap<String, u64>,
-    /// Milestone: runs that reached it.
+    /// The number of runs that reached each milestone.
     pub milestones: BTreeMap<String, u64>,
-    /// Check: how often it looked. Contracts are not counted.
+    /// The activity of each check. Assertions in the engine are not counted.
     #[serde(default)]
     pub checks: BTreeMap<String, Checked>,
-    /// Kind of message between replicas: how often it reached a node in each role.
+    /// The deliveries between replicas, by message type and receiver role.
     #[serde(default)]
     pub deliveries: BTreeMap<String, Deliveries>,
-    /// What the runs came by together, and what none of them did.
+    /// The combined coverage of all runs.
     #[serde(default)]
     pub coverage: Coverage,
-    /// How long clients waited, from the heal on, for their first answers.
+    /// The time from the heal to the reply to each client's first write.
     #[serde(default)]
     pub first_answers: Waits,
-    /// How long they waited for those that came after.
+    /// The latency of the later writes after the heal.
     #[serde(default)]
     pub later_answers: Waits,
-    /// Runs made twice.
+    /// The results of the determinism check.
     pub determinism: Determinism,
-    /// Over all runs' digests in seed order, 16 hexadecimal digits.
+    /// A hash of all runs' digests in seed order, as 16 hexadecimal digits.
     pub digest: String,
     /// The totals of each scenario.
     pub scenarios: BTreeMap<String, ScenarioTotals>,
-    /// The sweep was ended before its time.
+    /// Whether the sweep was interrupted.
     pub interrupted: bool,
 }
 
 impl Summary {
-    /// The summary as JSON with a newline at the end.
+    /// Serialises the summary as indented JSON with a trailing newline.
     ///
     /// # Panics
     /// Never: a summary is plain data.
@@ -377,7 +378,7 @@ impl Summary {
         text
     }
 
-    /// What the runs cost.
+    /// Returns the resources that the sweep used.
     #[must_use]
     pub fn cost(&self) -> Cost {
         Cost {
@@ -388,13 +389,13 @@ impl Summary {
         }
     }
 
-    /// Runs that failed as it is known.
+    /// Returns the number of runs with a known failure.
     #[must_use]
     pub fn known_runs(&self) -> u64 {
         self.known.iter().map(|known| known.runs).sum()
     }
 
-    /// How the sweep ended. What is known does not count.
+    /// Returns the overall result. Known failures do not fail the sweep.
     #[must_use]
     pub fn ending(&self) -> Ending {
         let verdicts = &self.verdicts;
@@ -413,13 +414,13 @@ impl Summary {
         }
     }
 
-    /// Seeds per CPU minute.
+    /// Returns the runs per CPU minute, or `None` if no CPU time was measured.
     #[must_use]
     pub fn seeds_per_cpu_minute(&self) -> Option<f64> {
         self.per_cpu_second(self.runs).map(|rate| rate * 60.0)
     }
 
-    /// Delivered messages per CPU second.
+    /// Returns the delivered messages per CPU second, or `None` if no CPU time was measured.
     #[must_use]
     pub fn messages_per_cpu_second(&self) -> Option<f64> {
         self.per_cpu_second(self.messages_delivered)

@@ -1,6 +1,6 @@
-//! Numbers and tables as people read them.
+//! Formats numbers and tables for human readers.
 
-/// An integer with its thousands apart: `1,234,567`.
+/// Formats an integer with thousands separators: `1,234,567`.
 #[must_use]
 pub fn grouped(number: u64) -> String {
     let digits = number.to_string();
@@ -14,7 +14,7 @@ pub fn grouped(number: u64) -> String {
     out
 }
 
-/// A quantity with three significant digits: `0.00123`, `4.56`, `123`, `12,300`, `1.23 M`.
+/// Formats a value with at least three significant digits: `0.00123`, `4.56`, `12,345`, `1.23 M`.
 #[must_use]
 pub fn rounded(value: f64) -> String {
     let size = value.abs();
@@ -47,7 +47,7 @@ pub fn rounded(value: f64) -> String {
     }
 }
 
-/// Bytes: `512 B`, `3.40 MB`.
+/// Formats a size with a decimal unit: `512 B`, `3.40 MB`.
 #[must_use]
 pub fn bytes(count: u64) -> String {
     #[expect(clippy::cast_precision_loss, reason = "three digits are shown")]
@@ -60,7 +60,7 @@ pub fn bytes(count: u64) -> String {
     }
 }
 
-/// Seconds, minutes, hours or days, whichever reads best.
+/// Formats a duration in seconds, minutes, hours or days, depending on its size.
 #[must_use]
 pub fn duration(seconds: f64) -> String {
     match seconds {
@@ -71,7 +71,7 @@ pub fn duration(seconds: f64) -> String {
     }
 }
 
-/// `1 run`, `2 runs`.
+/// Formats a number and a regular noun: `1 run`, `2 runs`.
 #[must_use]
 pub fn count(number: u64, noun: &str) -> String {
     format!(
@@ -81,7 +81,7 @@ pub fn count(number: u64, noun: &str) -> String {
     )
 }
 
-/// Rows under a heading, columns padded to their widest cell; numbers to the right.
+/// Renders a table for a terminal. Columns are padded, and numeric columns are right-aligned.
 #[must_use]
 pub fn plain(heading: &[&str], rows: &[Vec<String>]) -> String {
     let widths: Vec<usize> = (0..heading.len())
@@ -123,7 +123,7 @@ pub fn plain(heading: &[&str], rows: &[Vec<String>]) -> String {
     out
 }
 
-/// The same as a Markdown table. The cells are Markdown: only `|` and line breaks are escaped.
+/// Renders a Markdown table. The cells are Markdown: only `|` and line breaks are escaped.
 #[must_use]
 pub fn markdown(heading: &[&str], rows: &[Vec<String>]) -> String {
     let line = |cells: &mut dyn Iterator<Item = String>| {
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_read_well() {
+    fn numbers_are_grouped_rounded_and_given_units() {
         assert_eq!(
             [0, 999, 1_000, 1_234_567].map(grouped),
             ["0", "999", "1,000", "1,234,567"]
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn tables_line_up() {
+    fn table_columns_are_aligned() {
         let rows = vec![
             vec!["kill".to_owned(), "12".to_owned()],
             vec!["power-loss".to_owned(), "1,234".to_owned()],

@@ -1,8 +1,8 @@
-//! Adds runs up, in seed order, one line at a time. It keeps totals and the first run of each
-//! failure, so a sweep of any length fits.
+//! Aggregates the results of a sweep in seed order. Only totals and the first run of each failure
+//! are stored, so memory use does not grow with the number of runs.
 //!
-//! The same lines in the same order give the same summary, whoever ran them: shards are merged by
-//! tallying their lines again.
+//! The same lines in the same order always give the same summary. Shards are merged by aggregating
+//! their lines again.
 
 use std::collections::BTreeMap;
 
@@ -23,20 +23,21 @@ use crate::summary::{
 };
 use crate::waits::Collected;
 
-/// The check of a scenario whose expected failure did not come often enough.
+/// The check name reported when a scenario's expected failure is too rare.
 pub const EXPECTED_FAILURE: &str = "expected-failure";
 
-/// How a run ends with which nothing is wrong.
-const WELL: [Verdict; 2] = [Verdict::Pass, Verdict::Excused];
+/// The verdicts that indicate no problem.
+const BENIGN: [Verdict; 2] = [Verdict::Pass, Verdict::Excused];
 
-/// How a run ends of which nobody knows whether it would have passed: it lowers no risk.
+/// The verdicts of runs that might have failed if fully checked. They do not lower the bound on the
+/// failure rate.
 const UNJUDGED: [Verdict; 3] = [Verdict::Inconclusive, Verdict::Vacuous, Verdict::Excused];
 
-/// So many failures must be expected, in fewer than [`FLOOR_RUNS`] runs, before their absence says
-/// something.
-const EXPECTED_ENOUGH: u128 = 20;
+/// With fewer than [`FLOOR_RUNS`] runs, the rate of an expected failure is checked only if at least
+/// this many occurrences are expected.
+const EXPECTED_OCCURRENCES_MIN: u128 = 20;
 
-/// Totals of the runs so far.
+/// Accumulates the results of runs into a [`Summary`].
 #[derive(Default)]
 pub struct Tally {
     runs: u64,
@@ -56,27 +57,27 @@ pub struct Tally {
     determinism: Determinism,
     digest: Xxh3,
     scenarios: BTreeMap<String, ScenarioTotals>,
-    /// By scenario.
-    missed: BTreeMap<String, Missed>,
-    /// By scenario, first answers and later ones.
+    /// The runs that lack their expected failure, by scenario.
+    missed: BTreeMap<String, MissingFailure>,
+    /// The latencies of the first and of the later writes after the heal, by scenario.
     waits: BTreeMap<String, [Collected; 2]>,
     reached: Reached,
-    /// By scenario.
-    judged: BTreeMap<String, Judged>,
-    by_strategy: BTreeMap<String, Judged>,
-    /// Failed runs of which nobody knows the strategy.
-    astray: u64,
+    /// The runs that count towards the bound on the failure rate, by scenario.
+    judged: BTreeMap<String, DecidedRuns>,
+    by_strategy: BTreeMap<String, DecidedRuns>,
+    /// The number of failing runs whose strategy is unknown.
+    unattributed_failures: u64,
 }
 
-/// Runs of one sort that came to a verdict.
+/// Counts the runs of a scenario or strategy that reached a verdict.
 #[derive(Clone, Copy, Default)]
-struct Judged {
+struct DecidedRuns {
     runs: u64,
     failed: u64,
 }
 
-impl Judged {
-    /// What they say together, if none failed and they are enough.
+impl DecidedRuns {
+    /// Returns the bound on the failure rate, if there are enough runs and none failed.
     fn clean(self) -> Option<Clean> {
         (self.failed == 0 && self.runs >= FLOOR_RUNS).then(|| Clean {
             runs: self.runs,
@@ -85,22 +86,23 @@ impl Judged {
     }
 }
 
-/// Runs that were well, without the failure that their scenario expects.
-struct Missed {
-    /// The first one's.
+/// The passing or excused runs of a scenario that lack its expected failure.
+struct MissingFailure {
+    /// The seed of the first such run.
     seed: u64,
-    /// How they ended.
+    /// The verdicts of these runs.
     verdicts: Verdicts,
 }
 
 impl Tally {
-    /// Nothing yet.
+    /// Creates an empty tally.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Nothing yet, and these failures will not count. That a run came out in two ways counts always.
+    /// Creates an empty tally that tolerates the `known` failures. Nondeterminism is never
+    /// tolerated.
     #[must_use]
     pub fn knowing(known: &[Known]) -> Self {
         let fresh = known
@@ -113,8 +115,8 @@ impl Tally {
         }
     }
 
-    /// Adds a run. True when it stands for a failure from now on: the first of its kind, or the first of these that is
-    /// not known.
+    /// Adds a run. Returns true if the run becomes the representative of its failure: it is the
+    /// first with its fingerprint, or the first that no known failure matches.
     pub fn add(&mut self, line: &ResultLine) -> bool {
         let record = &line.record;
         self.runs += 1;
@@ -144,33 +146,34 @@ impl Tally {
             && self.add_failure(line)
     }
 
-    /// Failing runs so far that count, unequal digests included.
+    /// Returns the number of failing and nondeterministic runs, excluding known failures.
     #[must_use]
     pub fn failed(&self) -> u64 {
         let known: u64 = self.known.iter().map(|known| known.runs).sum();
         self.verdicts.failed() + self.verdicts.nondeterministic - known
     }
 
-    /// Runs so far.
+    /// Returns the number of runs added.
     #[must_use]
     pub const fn runs(&self) -> u64 {
         self.runs
     }
 
-    /// The distinct failures so far, in the order of their first runs.
+    /// Returns the distinct failures, in order of first occurrence.
     #[must_use]
     pub fn failures(&self) -> &[Failure] {
         &self.failures
     }
 
-    /// The first run of each failure, by fingerprint.
+    /// Returns the representative run of each failure, by fingerprint.
     #[must_use]
     pub const fn first_runs(&self) -> &BTreeMap<String, ResultLine> {
         &self.first_runs
     }
 
-    /// Counts that the first run of this failure came out otherwise when it was made again. Its line
-    /// as it was until now; none when that was known.
+    /// Records that the representative run of a failure gave a different result when re-run.
+    /// Returns its previous line, or `None` if the fingerprint is unknown or the mismatch is
+    /// already recorded.
     pub fn came_otherwise(&mut self, fingerprint: &str) -> Option<ResultLine> {
         let first = self.first_runs.get_mut(fingerprint)?;
         let was = (!first.otherwise).then(|| first.clone())?;
@@ -192,17 +195,17 @@ impl Tally {
             .expect("just inserted");
         totals.runs += 1;
         totals.failed += u64::from(record.verdict.is_failure());
-        if !WELL.contains(&record.verdict) {
+        if !BENIGN.contains(&record.verdict) {
             let (check, message) = said(record);
             *totals
                 .failures
                 .entry(fingerprint(check, message))
                 .or_default() += 1;
         }
-        if let Some(came) = line.expected {
-            *totals.expected.get_or_insert(0) += u64::from(came);
-            if !came && WELL.contains(&record.verdict) {
-                let first = || Missed {
+        if let Some(occurred) = line.expected {
+            *totals.expected.get_or_insert(0) += u64::from(occurred);
+            if !occurred && BENIGN.contains(&record.verdict) {
+                let first = || MissingFailure {
                     seed: record.seed,
                     verdicts: Verdicts::default(),
                 };
@@ -222,7 +225,7 @@ impl Tally {
         let [first, later] = entry(&mut self.waits, &record.scenario);
         first.add(&record.first_answers);
         later.add(&record.later_answers);
-        // A run that failed was cut short.
+        // A failing run ends early, so its checks may have had no chance to compare anything.
         let judged_whole = record.verdict == Verdict::Pass && line.expected != Some(true);
         for (name, times) in &record.checks {
             entry(&mut totals.checks, name).add(&Checked {
@@ -240,21 +243,22 @@ impl Tally {
         }
     }
 
-    /// Where a failure is expected, a run that is well says nothing of how rare others are.
+    /// Counts a run towards the bound on the failure rate. A passing run of a scenario that expects
+    /// a failure is no evidence about other failures, so it is skipped.
     fn add_to_judged(&mut self, line: &ResultLine) {
         let verdict = line.record.verdict;
-        let is_well = WELL.contains(&verdict);
-        if UNJUDGED.contains(&verdict) || is_well && line.expected.is_some() {
+        let is_benign = BENIGN.contains(&verdict);
+        if UNJUDGED.contains(&verdict) || is_benign && line.expected.is_some() {
             return;
         }
-        let add = |judged: &mut Judged| {
+        let add = |judged: &mut DecidedRuns| {
             judged.runs += 1;
-            judged.failed += u64::from(!is_well);
+            judged.failed += u64::from(!is_benign);
         };
         add(entry(&mut self.judged, &line.record.scenario));
         match &line.strategy {
             Some(strategy) => add(entry(&mut self.by_strategy, strategy)),
-            None => self.astray += u64::from(!is_well),
+            None => self.unattributed_failures += u64::from(!is_benign),
         }
     }
 
@@ -282,8 +286,8 @@ impl Tally {
         is_first
     }
 
-    /// The summary. `demands` says what each scenario asks of its runs together; scenarios that are
-    /// not in it ask for nothing.
+    /// Returns the summary. `demands` has each scenario's requirements on its runs as a whole.
+    /// Scenarios without an entry have no requirements.
     #[must_use]
     pub fn finish(
         &self,
@@ -295,20 +299,20 @@ impl Tally {
         let mut failures = self.failures.clone();
         let mut known = self.known.clone();
         let mut scenarios = self.scenarios.clone();
-        let mut astray = self.astray;
-        for (missed, failure) in self.expected_too_seldom(demands) {
-            astray += failure.count;
-            for well in WELL {
-                *verdicts.of_mut(well) -= missed.verdicts.of(well);
+        let mut unattributed_failures = self.unattributed_failures;
+        for (missed, failure) in self.rare_expected_failures(demands) {
+            unattributed_failures += failure.count;
+            for benign in BENIGN {
+                *verdicts.of_mut(benign) -= missed.verdicts.of(benign);
             }
             verdicts.expectation += failure.count;
             let totals = entry(&mut scenarios, &failure.scenario);
             totals.failed += failure.count;
             *entry(&mut totals.failures, &failure.fingerprint) += failure.count;
-            let is_it = |known: &&mut Known| {
+            let matches = |known: &&mut Known| {
                 known.is(&failure.fingerprint, &failure.class, &failure.scenario)
             };
-            if let Some(known) = known.iter_mut().find(is_it) {
+            if let Some(known) = known.iter_mut().find(matches) {
                 known.runs += failure.count;
             }
             let alike = |other: &&mut Failure| other.fingerprint == failure.fingerprint;
@@ -382,7 +386,7 @@ impl Tally {
             residual_risk: upper95(failed, failed + passed),
             without_failure: WithoutFailure {
                 scenarios: clean(&self.judged),
-                strategies: if astray == 0 {
+                strategies: if unattributed_failures == 0 {
                     clean(&self.by_strategy)
                 } else {
                     BTreeMap::new()
@@ -402,29 +406,30 @@ impl Tally {
         }
     }
 
-    /// Where an expected failure may stay away from a run, and stayed away from too many: the runs
-    /// without it, and how that is told. (Where every run must show it, the run itself fails.)
-    fn expected_too_seldom<'a>(
+    /// Finds the scenarios whose expected failure occurred below its required rate, and returns the
+    /// runs that lack it with a failure to report. If the rate is 100 %, each such run has already
+    /// failed by itself.
+    fn rare_expected_failures<'a>(
         &'a self,
         demands: &'a BTreeMap<String, Demand>,
-    ) -> impl Iterator<Item = (&'a Missed, Failure)> {
+    ) -> impl Iterator<Item = (&'a MissingFailure, Failure)> {
         demands.iter().filter_map(|(scenario, demand)| {
             let check = demand.expect_failure.as_deref()?;
             let totals = self.scenarios.get(scenario)?;
             let missed = self.missed.get(scenario)?;
-            let came = totals.expected.unwrap_or(0);
-            let enough = u128::from(came) * 1_000_000
+            let occurred = totals.expected.unwrap_or(0);
+            let enough = u128::from(occurred) * 1_000_000
                 >= u128::from(totals.runs) * u128::from(demand.at_least_ppm)
-                && came > 0;
+                && occurred > 0;
             let judged = totals.runs >= FLOOR_RUNS
                 || u128::from(totals.runs) * u128::from(demand.at_least_ppm)
-                    >= EXPECTED_ENOUGH * 1_000_000;
+                    >= EXPECTED_OCCURRENCES_MIN * 1_000_000;
             if enough || demand.at_least_ppm >= 1_000_000 || !judged {
                 return None;
             }
             let message = format!(
-                "`{check}` was to fail in at least {} of a million runs of {scenario}, and did in \
-                 {came} of {}",
+                "`{check}` must fail in at least {} per million runs of {scenario}, but failed in \
+                 {occurred} of {}",
                 demand.at_least_ppm, totals.runs
             );
             let failure = Failure {
@@ -434,15 +439,15 @@ impl Tally {
                 message,
                 scenario: scenario.clone(),
                 seed: missed.seed,
-                count: WELL.map(|well| missed.verdicts.of(well)).iter().sum(),
+                count: BENIGN.map(|benign| missed.verdicts.of(benign)).iter().sum(),
                 repro: None,
             };
             Some((missed, failure))
         })
     }
 
-    /// What never happened in enough runs that asked for it: scenario by scenario, and over all of
-    /// them.
+    /// Returns the faults, milestones, checks and operations that enough runs required but did not
+    /// exercise, per scenario and for all scenarios combined.
     fn vacuities(&self, demands: &BTreeMap<String, Demand>) -> Vec<Vacuity> {
         let mut found = Vec::new();
         let mut all: BTreeMap<(&str, &str), (u64, u64)> = BTreeMap::new();
@@ -451,11 +456,11 @@ impl Tally {
                 .planned
                 .iter()
                 .map(|(kind, runs)| ("fault", kind, *runs, totals.faults.get(kind)));
-            let asked = demands
+            let required = demands
                 .get(scenario)
                 .map(|demand| demand.milestones.as_slice())
                 .unwrap_or_default();
-            let milestones = asked
+            let milestones = required
                 .iter()
                 .map(|name| ("milestone", name, totals.runs, totals.milestones.get(name)));
             let checks = totals
@@ -467,15 +472,15 @@ impl Tally {
                 ("operation", kind, *runs, answered)
             });
             let demanded = faults.chain(milestones).chain(checks).chain(operations);
-            for (what, name, runs, came) in demanded {
-                let came = came.copied().unwrap_or(0);
+            for (what, name, runs, occurred) in demanded {
+                let occurred = occurred.copied().unwrap_or(0);
                 // The key of a step or nemesis fault has a meaning only within its scenario.
                 if !FaultEntry::is_key(name) {
                     let sum = all.entry((what, name)).or_default();
                     sum.0 += runs;
-                    sum.1 += came;
+                    sum.1 += occurred;
                 }
-                if is_below_floor(what, runs, came) {
+                if is_below_floor(what, runs, occurred) {
                     found.push(Vacuity {
                         what: what.to_owned(),
                         name: name.clone(),
@@ -487,7 +492,7 @@ impl Tally {
         }
         let everywhere = all
             .into_iter()
-            .filter(|((what, _), (runs, came))| is_below_floor(what, *runs, *came));
+            .filter(|((what, _), (runs, occurred))| is_below_floor(what, *runs, *occurred));
         for ((what, name), (runs, _)) in everywhere {
             if !found
                 .iter()
@@ -505,13 +510,13 @@ impl Tally {
     }
 }
 
-/// Those of them that say something.
-fn clean(sorts: &BTreeMap<String, Judged>) -> BTreeMap<String, Clean> {
-    let clean = |(name, judged): (&String, &Judged)| Some((name.clone(), judged.clean()?));
-    sorts.iter().filter_map(clean).collect()
+/// Returns the bounds on the failure rate of the groups with enough runs and no failure.
+fn clean(groups: &BTreeMap<String, DecidedRuns>) -> BTreeMap<String, Clean> {
+    let clean = |(name, judged): (&String, &DecidedRuns)| Some((name.clone(), judged.clean()?));
+    groups.iter().filter_map(clean).collect()
 }
 
-/// Counts a run to those that failed like it.
+/// Adds a run to the group with its fingerprint, creating the group if needed.
 fn count_failure<'f>(failures: &'f mut Vec<Failure>, record: &RunRecord) -> &'f mut Failure {
     let new = failure_of(record);
     let alike = |failure: &Failure| failure.fingerprint == new.fingerprint;
@@ -523,7 +528,7 @@ fn count_failure<'f>(failures: &'f mut Vec<Failure>, record: &RunRecord) -> &'f 
     &mut failures[at]
 }
 
-/// The failure that this run stands for, before any run is counted.
+/// Returns a group for this run's failure, with a count of zero.
 #[must_use]
 pub fn failure_of(record: &RunRecord) -> Failure {
     let (check, message) = said(record);
@@ -539,7 +544,7 @@ pub fn failure_of(record: &RunRecord) -> Failure {
     }
 }
 
-/// The check that ended this run, and what it said.
+/// Returns a run's failed check, or else its verdict's name, and its failure message.
 #[must_use]
 pub fn said(record: &RunRecord) -> (&str, &str) {
     (
@@ -548,11 +553,11 @@ pub fn said(record: &RunRecord) -> (&str, &str) {
     )
 }
 
-/// Whether a thing came too seldom in enough runs. A fault, a milestone or an answer has to come
-/// at all, a check has to compare something in one run of [`CHECKS_IN`].
-fn is_below_floor(what: &str, runs: u64, came: u64) -> bool {
+/// Returns whether a requirement was exercised too rarely in `runs` runs. A fault, milestone or
+/// reply must occur once. A check must make a comparison in more than one in [`CHECKS_IN`] runs.
+fn is_below_floor(what: &str, runs: u64, occurred: u64) -> bool {
     let floor = if what == "check" { runs / CHECKS_IN } else { 0 };
-    runs >= FLOOR_RUNS && came <= floor
+    runs >= FLOOR_RUNS && occurred <= floor
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! A summary for a terminal.
+//! Renders a summary for a terminal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -12,8 +12,8 @@ use crate::summary::{CHECKS_IN, Ending, Summary, Vacuity};
 use crate::table::{bytes, count, duration, grouped, rounded};
 use crate::waits::Waits;
 
-/// How a sweep ended and what failed, in a few lines. `title` says what was run: "the mix, seeds
-/// 0..2000".
+/// Renders a sweep's result and failures in a few lines. `title` describes the sweep, such as "the
+/// default suite, seeds 0..2000".
 #[must_use]
 pub fn verdict(summary: &Summary, title: &str) -> String {
     let mut lines = vec![format!(
@@ -48,12 +48,12 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     if !summary.unjudged.is_empty() {
         let each = summary.unjudged.iter();
         let each: Vec<_> = each
-            .map(|(check, lacks)| format!("{check} (no {lacks})"))
+            .map(|(check, input)| format!("{check} (needs {})", missing_input(input)))
             .collect();
-        lines.push(format!("  not judged: {}", each.join(", ")));
+        lines.push(format!("  not checked: {}", each.join(", ")));
     }
     let idle = idle_faults(summary);
-    // Runs that fail are over before most faults come.
+    // A failing run ends before most of its faults are injected.
     if !idle.is_empty() && summary.ending() == Ending::Passed {
         lines.push(format!("  {} took effect in no run", idle.join(", ")));
     }
@@ -63,7 +63,7 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
             .map(|note| format!("  {note}")),
     );
     lines.push(format!(
-        "  {} and {} in {} of CPU{}; {} made twice, {} mismatched; digest {}",
+        "  {} and {} in {} of CPU{}; {} repeated, {} nondeterministic; digest {}",
         count(summary.events, "event"),
         count(summary.client_operations, "client operation"),
         duration(summary.cpu_seconds),
@@ -74,14 +74,24 @@ pub fn verdict(summary: &Summary, title: &str) -> String {
     ));
     if summary.ending() == Ending::Passed && summary.residual_risk < 1.0 {
         lines.push(format!(
-            "  a seed fails with probability below {} % (95 %)",
+            "  failure rate per seed: below {} % (95 % confidence)",
             rounded(summary.residual_risk * 100.0)
         ));
     }
     lines.join("\n") + "\n"
 }
 
-/// Faults that were planned and never took effect.
+/// Translates a value of [`Summary::unjudged`] into the name of the missing input.
+fn missing_input(input: &str) -> &str {
+    match input {
+        "media" => "a disk reader",
+        "facts" => "instrumentation events",
+        "facts of ballots" => "ballot events",
+        other => other,
+    }
+}
+
+/// Returns the kinds of faults that were planned but never took effect.
 fn idle_faults(summary: &Summary) -> Vec<&str> {
     let planned = summary
         .scenarios
@@ -93,7 +103,7 @@ fn idle_faults(summary: &Summary) -> Vec<&str> {
     kinds.filter(is_idle).collect()
 }
 
-/// All that a sweep added up.
+/// Renders the detailed totals of a sweep.
 #[must_use]
 pub fn totals(summary: &Summary) -> String {
     let mut lines = vec![
@@ -105,7 +115,7 @@ pub fn totals(summary: &Summary) -> String {
             duration(summary.virtual_seconds),
         ),
         format!(
-            "  {} of wall time; peak memory {} a process, {} a run",
+            "  {} of wall time; peak memory {} per process, {} per run",
             duration(summary.wall_seconds),
             summary
                 .peak_rss_bytes
@@ -127,7 +137,7 @@ pub fn totals(summary: &Summary) -> String {
     }
     if summary.first_answers.count > 0 {
         lines.push(format!(
-            "  after the heal, half of the first answers took {}; half of those after them {}",
+            "  latency after the heal: first writes {}; later writes {}",
             waits(&summary.first_answers),
             waits(&summary.later_answers)
         ));
@@ -138,25 +148,25 @@ pub fn totals(summary: &Summary) -> String {
             .iter()
             .map(|(name, checked)| (name.clone(), checked.times))
             .collect();
-        lines.push(format!("  compared by checks: {}", counts(times.iter())));
+        lines.push(format!("  comparisons per check: {}", counts(times.iter())));
     }
     let undelivered = undelivered(&summary.deliveries);
     if !undelivered.is_empty() {
         lines.push(format!(
-            "  never delivered (to a node in this role): {}",
+            "  never delivered (to a replica in this role): {}",
             undelivered.join(", ")
         ));
     }
     lines.join("\n") + "\n"
 }
 
-/// `, 2,998 seeds per CPU minute`.
+/// Formats an optional rate as a clause, such as `, 2,998 seeds per CPU minute`.
 fn speed(rate: Option<f64>, unit: &str) -> String {
     rate.map(|rate| format!(", {} {unit}", rounded(rate)))
         .unwrap_or_default()
 }
 
-/// `1,998 pass, 2 safety`.
+/// Formats the number of runs with each verdict, such as `1,998 pass, 2 safety`.
 #[must_use]
 pub fn verdicts(summary: &Summary) -> String {
     let seen: Vec<String> = Verdict::ALL
@@ -172,8 +182,7 @@ pub fn verdicts(summary: &Summary) -> String {
     }
 }
 
-/// What the runs came by together, and what none of them did, in a few lines: of pairs of faults so
-/// many at most are named.
+/// Describes a sweep's coverage in a few lines. At most `most` uncovered pairs of faults are named.
 #[must_use]
 pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
     let mut lines = Vec::new();
@@ -188,17 +197,22 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
             let _ = write!(named, " and {} more", grouped((apart.len() - shown) as u64));
         }
         lines.push(format!(
-            "{} of {} pairs of faults took effect in one run{}{named}",
+            "{} of {} pairs of faults took effect in the same run{}{named}",
             grouped((coverage.pairs() - apart.len()) as u64),
             grouped(coverage.pairs() as u64),
-            if apart.is_empty() { "" } else { "; never: " },
+            if apart.is_empty() {
+                ""
+            } else {
+                "; never together: "
+            },
         ));
     }
     for (phase, kinds) in &coverage.cells {
         let undelivered = undelivered(kinds);
         if !undelivered.is_empty() {
             lines.push(format!(
-                "never delivered in the {phase} (to a node in this role): {}",
+                "never delivered in {} (to a replica in this role): {}",
+                phase_name(phase),
                 undelivered.join(", ")
             ));
         }
@@ -206,8 +220,8 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
     let states = &coverage.states;
     if states.runs > 0 {
         lines.push(format!(
-            "{} coarse states, {} to a thousand runs; {} in one run alone, {} in two; there are {} or \
-             more (Chao1)",
+            "{} abstract states ({} per 1,000 runs); {} seen in one run only, {} in two; an \
+             estimated {} or more exist (Chao1)",
             grouped(states.distinct),
             grouped(states.per_thousand_runs),
             grouped(states.singletons),
@@ -218,8 +232,18 @@ pub fn coverage(coverage: &Coverage, most: usize) -> Vec<String> {
     lines
 }
 
-/// The kinds of messages that no node got, and those that no node in some role got: `resign
-/// (leader)`.
+/// Translates a key of [`Coverage::cells`] into the name of the phase.
+fn phase_name(phase: &str) -> &str {
+    match phase {
+        "chaos" => "the fault phase",
+        "recovery" => "the recovery phase",
+        "closing" => "the closing phase",
+        other => other,
+    }
+}
+
+/// Lists the message types that some role never received, such as `resign (leader)`. A type that no
+/// replica received has no parentheses.
 #[must_use]
 pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
     let kinds = deliveries.iter().filter_map(|(kind, by_role)| {
@@ -238,51 +262,51 @@ pub fn undelivered(deliveries: &BTreeMap<String, Deliveries>) -> Vec<String> {
     kinds.collect()
 }
 
-/// `0.0610 s at most, 99 % 2.01 s, all 3.70 s`.
+/// Formats latency percentiles, such as `p50 0.0610 s, p99 2.01 s, max 3.70 s`.
 #[must_use]
 pub fn waits(waits: &Waits) -> String {
     let shown = |micros: u64| duration(Duration::from_micros(micros).as_secs_f64());
     format!(
-        "{} at most, 99 % {}, all {}",
+        "p50 {}, p99 {}, max {}",
         shown(waits.p50),
         shown(waits.p99),
         shown(waits.max)
     )
 }
 
-/// What never happened, in a sentence.
+/// Describes a vacuity in one sentence.
 #[must_use]
 pub fn vacuity(vacuity: &Vacuity) -> String {
     let place = vacuity.scenario.as_deref().map_or_else(
-        || "of all scenarios together".to_owned(),
+        || "of all scenarios".to_owned(),
         |scenario| format!("of {scenario}"),
     );
     let rate = rounded(upper95(0, vacuity.runs) * 100.0);
     match vacuity.what.as_str() {
         "fault" => format!(
-            "fault `{}` was planned in {} {place} and never took effect (below {rate} %)",
+            "fault `{}` was planned in {} {place} and never took effect (rate below {rate} %)",
             vacuity.name,
             count(vacuity.runs, "run")
         ),
         "check" => format!(
-            "check `{}` judged {} {place} and compared something in fewer than one of {CHECKS_IN}",
+            "check `{}` was enabled in {} {place} but had input in at most 1 in {CHECKS_IN}",
             vacuity.name,
             count(vacuity.runs, "run")
         ),
         "operation" => format!(
-            "operation `{}` was sent in {} {place} and never answered",
+            "operation `{}` was invoked in {} {place} and never answered",
             vacuity.name,
             count(vacuity.runs, "run")
         ),
         what => format!(
-            "{what} `{}` was reached in none of {} {place} (below {rate} %)",
+            "{what} `{}` was reached in none of {} {place} (rate below {rate} %)",
             vacuity.name,
             count(vacuity.runs, "run")
         ),
     }
 }
 
-/// `cas 90 of 100, put 5 of 5`.
+/// Formats the answered and invoked operations of each kind, such as `cas 90 of 100, put 5 of 5`.
 fn answered(summary: &Summary) -> String {
     let kinds: Vec<String> = summary
         .operations
@@ -315,7 +339,7 @@ pub(crate) mod tests {
     use crate::summary::{Cost, Demand};
     use crate::tally::Tally;
 
-    /// Three runs, one of them failing, for the renderers' tests.
+    /// Returns the summary of three runs with one failure, for the renderers' tests.
     pub fn example() -> Summary {
         let mut tally = Tally::new();
         tally.add(&line("safety/stale-read", 0));
@@ -337,58 +361,59 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn a_summary_reads_well() {
+    fn summary_shows_failures_and_totals() {
         let mut summary = example();
         let expected = format!(
-            "3 runs of the mix, seeds 0..3: 2 pass, 1 safety
+            "3 runs of the default suite, seeds 0..3: 2 pass, 1 safety
   safety `linearizability` in 1 run, first safety/stale-read seed 1 [{}]
     key \"x\": read <2> & found 1
-  300 events and 30 client operations in 0.500 s of CPU, 360 seeds per CPU minute; 0 runs made \
-             twice, 0 mismatched; digest {}
+  300 events and 30 client operations in 0.500 s of CPU, 360 seeds per CPU minute; 0 runs \
+             repeated, 0 nondeterministic; digest {}
 ",
             summary.failures[0].fingerprint, summary.digest
         );
-        assert_eq!(verdict(&summary, "the mix, seeds 0..3"), expected);
+        assert_eq!(verdict(&summary, "the default suite, seeds 0..3"), expected);
         let expected = "  150 messages delivered, 300 per CPU second; 6 audits; 4.50 s simulated
-  0.250 s of wall time; peak memory 12.3 MB a process, 1.00 kB a run
+  0.250 s of wall time; peak memory 12.3 MB per process, 1.00 kB per run
   answered: put 27 of 30
   faults: kill 6
   milestones (runs): leader-changed 3
-  after the heal, half of the first answers took 0.00150 s at most, 99 % 0.00200 s, all 0.00200 s; \
-             half of those after them 0.000400 s at most, 99 % 0.000400 s, all 0.000400 s
-  compared by checks: agreement 15
-  never delivered (to a node in this role): prepare (leader)
+  latency after the heal: first writes p50 0.00150 s, p99 0.00200 s, max 0.00200 s; \
+             later writes p50 0.000400 s, p99 0.000400 s, max 0.000400 s
+  comparisons per check: agreement 15
+  never delivered (to a replica in this role): prepare (leader)
 ";
         assert_eq!(totals(&summary), expected);
-        let risk = "probability below";
-        assert!(!verdict(&summary, "x").contains(risk), "it fails");
+        let risk = "failure rate per seed";
+        assert!(!verdict(&summary, "x").contains(risk), "a run failed");
         summary.failures.clear();
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
         assert!(verdict(&summary, "x").contains(risk));
         (summary.verdicts.pass, summary.verdicts.excused) = (0, 3);
         summary.residual_risk = 1.0;
-        assert!(!verdict(&summary, "x").contains(risk), "none has passed");
+        assert!(!verdict(&summary, "x").contains(risk), "no run passed");
     }
 
     #[test]
-    fn what_is_not_judged_is_said_in_a_line() {
+    fn checks_without_input_are_listed() {
         let mut summary = example();
         let unjudged = [("ghost", "media"), ("agreement", "facts")];
         summary.unjudged = unjudged
             .map(|(check, lacks)| (check.to_owned(), lacks.to_owned()))
             .into();
         let text = verdict(&summary, "x");
-        let line = "\n  not judged: agreement (no facts), ghost (no media)\n";
+        let line = "\n  not checked: agreement (needs instrumentation events), ghost (needs a \
+                    disk reader)\n";
         assert!(text.contains(line), "{text}");
     }
 
     #[test]
-    fn a_fault_that_never_struck_is_named() {
+    fn fault_without_effect_is_listed() {
         let mut summary = example();
         let planned = &mut summary
             .scenarios
             .get_mut("smoke/one")
-            .expect("it ran")
+            .expect("the scenario is in the example")
             .planned;
         planned.extend(["disk-full", "kill", "pause"].map(|kind| (kind.to_owned(), 1)));
         (summary.verdicts.pass, summary.verdicts.safety) = (3, 0);
@@ -400,7 +425,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn coverage_says_what_never_was() {
+    fn coverage_lists_gaps() {
         let mut coverage = example().coverage;
         for (one, other) in [("clog", "kill"), ("clog", "pause"), ("kill", "pause")] {
             let met = coverage.fault_pairs.entry(one.to_owned()).or_default();
@@ -412,23 +437,27 @@ pub(crate) mod tests {
         assert_eq!(
             super::coverage(&coverage, 1),
             [
-                "1 of 3 pairs of faults took effect in one run; never: clog + pause and 1 more",
-                "never delivered in the chaos (to a node in this role): prepare (leader)",
-                "4 coarse states, 1,333 to a thousand runs; 3 in one run alone, 0 in two; there are 7 \
-                 or more (Chao1)",
+                "1 of 3 pairs of faults took effect in the same run; never together: clog + pause \
+                 and 1 more",
+                "never delivered in the fault phase (to a replica in this role): prepare (leader)",
+                "4 abstract states (1,333 per 1,000 runs); 3 seen in one run only, 0 in two; an \
+                 estimated 7 or more exist (Chao1)",
             ]
         );
         assert!(super::coverage(&Coverage::default(), 1).is_empty());
     }
 
     #[test]
-    fn nothing_is_said_plainly() {
+    fn empty_sweep_reports_that_nothing_ran() {
         let nothing = Tally::new().finish(&BTreeMap::new(), Cost::default(), false);
-        assert!(verdict(&nothing, "the mix").starts_with("0 runs of the mix: nothing ran\n"));
+        assert!(
+            verdict(&nothing, "the default suite")
+                .starts_with("0 runs of the default suite: nothing ran\n")
+        );
     }
 
     #[test]
-    fn vacuities_say_how_rare_the_thing_would_have_to_be() {
+    fn vacuity_includes_a_bound_on_the_rate() {
         let fault = Vacuity {
             what: "fault".to_owned(),
             name: "bit-rot".to_owned(),
@@ -437,7 +466,7 @@ pub(crate) mod tests {
         };
         assert_eq!(
             vacuity(&fault),
-            "fault `bit-rot` was planned in 200 runs of a and never took effect (below 1.49 %)"
+            "fault `bit-rot` was planned in 200 runs of a and never took effect (rate below 1.49 %)"
         );
         let milestone = Vacuity {
             what: "milestone".to_owned(),
@@ -447,7 +476,7 @@ pub(crate) mod tests {
         };
         assert_eq!(
             vacuity(&milestone),
-            "milestone `led` was reached in none of 200 runs of all scenarios together (below \
+            "milestone `led` was reached in none of 200 runs of all scenarios (rate below \
              1.49 %)"
         );
     }

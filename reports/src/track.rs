@@ -1,5 +1,6 @@
-//! What a sweep found and what an operation cost, a line a commit: a change of messages, bytes, syncs or
-//! simulated time is seen without a clock.
+//! Tracks a sweep's failures and cost per operation across commits, one JSON line per commit.
+//!
+//! Messages, bytes, fsyncs and simulated time are deterministic, so regressions show without noise.
 
 use std::collections::BTreeMap;
 
@@ -10,36 +11,36 @@ use crate::record::Costs;
 use crate::summary::Summary;
 use crate::table::rounded;
 
-/// A line: one sweep at one commit.
+/// The results of one sweep at one commit.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Mark {
     /// The commit.
     pub commit: String,
-    /// What was swept: only lines that say the same are compared.
+    /// A description of the sweep. Only entries with equal descriptions are compared.
     pub what: String,
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
-    /// Fingerprint: failing runs.
+    /// The number of failing runs, by fingerprint.
     pub failures: BTreeMap<String, u64>,
-    /// What they cost.
+    /// The work that replicas did for the answered operations.
     pub costs: Costs,
-    /// How long clients waited; lines of before that was kept do not say.
+    /// The client latency of a typical run. It has zero runs if the line lacks this field.
     #[serde(default)]
     pub pace: Pace,
 }
 
-/// What is compared.
-const NAMES: [&str; 6] = [
-    "messages an operation",
-    "bytes an operation",
-    "syncs an operation",
-    "milliseconds for the median answer",
-    "milliseconds for all answers but one in a hundred",
-    "milliseconds of the longest silence",
+/// The labels of the compared metrics.
+const METRICS: [&str; 6] = [
+    "messages per operation",
+    "bytes per operation",
+    "fsyncs per operation",
+    "p50 latency (ms)",
+    "p99 latency (ms)",
+    "longest outage (ms)",
 ];
 
 impl Mark {
-    /// The line of a sweep.
+    /// Creates the entry for a sweep at `commit`. `what` describes the sweep.
     #[must_use]
     pub fn of(summary: &Summary, commit: &str, what: &str) -> Self {
         let failures = summary.failures.iter();
@@ -55,10 +56,10 @@ impl Mark {
         }
     }
 
-    /// Reads lines.
+    /// Parses one entry per line, skipping blank lines.
     ///
     /// # Errors
-    /// The number of a line that is none, and why.
+    /// Returns the line number and the parse error of the first invalid line.
     pub fn read(text: &str) -> Result<Vec<Self>, String> {
         let lines = text.lines().zip(1..);
         lines
@@ -69,7 +70,7 @@ impl Mark {
             .collect()
     }
 
-    /// The last of these lines that this one is to be compared with: of the same sweep, at another
+    /// Returns the baseline for this entry: the last of `lines` for the same sweep at another
     /// commit.
     #[must_use]
     pub fn before<'a>(&self, lines: &'a [Self]) -> Option<&'a Self> {
@@ -79,7 +80,7 @@ impl Mark {
         lines.iter().rev().find(is_before)
     }
 
-    /// What costs more, or less, than before, by more than so many in a million. A sentence each.
+    /// Describes each metric that differs from `before` by more than `bound_ppm` parts per million.
     #[must_use]
     pub fn drift(&self, before: &Self, bound_ppm: u32) -> Vec<String> {
         let costs = [before, self].map(|mark| mark.costs.of_an_operation());
@@ -87,7 +88,7 @@ impl Mark {
         let pairs = |[was, is]: [[f64; 3]; 2]| was.into_iter().zip(is);
         let times = times[0].zip(times[1]);
         let times = times.into_iter().flat_map(|(was, is)| pairs([was, is]));
-        let pairs = NAMES.into_iter().zip(pairs(costs).chain(times));
+        let pairs = METRICS.into_iter().zip(pairs(costs).chain(times));
         let changed = pairs.filter_map(|(name, (was, is))| {
             let change = if was == is { 0.0 } else { (is - was) / was };
             (change.abs() * 1e6 > f64::from(bound_ppm)).then(|| {
@@ -104,10 +105,10 @@ impl Mark {
         changed.collect()
     }
 
-    /// As a line, with its end.
+    /// Serialises the entry as JSON with a trailing newline.
     ///
     /// # Panics
-    /// Never: it is plain data.
+    /// Never: an entry is plain data.
     #[must_use]
     pub fn to_json(&self) -> String {
         serde_json::to_string(self).expect("plain data") + "\n"
@@ -122,7 +123,7 @@ mod tests {
     fn mark(commit: &str, messages: u64) -> Mark {
         Mark {
             commit: commit.to_owned(),
-            what: "the mix, seeds 0..10".to_owned(),
+            what: "the default suite, seeds 0..10".to_owned(),
             runs: 10,
             failures: BTreeMap::new(),
             costs: Costs {
@@ -136,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn slower_answers_have_a_name() {
+    fn higher_latency_is_reported() {
         let at = |commit, wait_p50| {
             let mut mark = mark(commit, 1000);
             mark.pace.add(&Service {
@@ -148,30 +149,30 @@ mod tests {
         let (before, after) = (at("a", 20_000), at("b", 22_000));
         assert_eq!(
             after.drift(&before, 50_000),
-            ["milliseconds for the median answer: 22.0, 10.0 % more than the 20.0 of a"]
+            ["p50 latency (ms): 22.0, 10.0 % more than the 20.0 of a"]
         );
         assert!(after.drift(&mark("old", 1000), 50_000).is_empty());
     }
 
     #[test]
-    fn a_change_beyond_the_bound_has_a_name() {
+    fn change_beyond_the_bound_is_reported() {
         let (before, after) = (mark("a", 1000), mark("b", 1060));
         assert_eq!(after.drift(&before, 60_000), Vec::<String>::new());
         assert_eq!(
             after.drift(&before, 50_000),
-            ["messages an operation: 10.6, 6.00 % more than the 10.0 of a"]
+            ["messages per operation: 10.6, 6.00 % more than the 10.0 of a"]
         );
         assert_eq!(
             before.drift(&after, 50_000),
-            ["messages an operation: 10.0, 5.66 % less than the 10.6 of b"]
+            ["messages per operation: 10.0, 5.66 % less than the 10.6 of b"]
         );
         let mut syncs = mark("c", 1000);
         syncs.costs.syncs = 7;
-        assert_eq!(syncs.drift(&before, 50_000).len(), 1, "from nothing");
+        assert_eq!(syncs.drift(&before, 50_000).len(), 1, "a rise from zero");
     }
 
     #[test]
-    fn the_last_line_of_the_same_sweep_at_another_commit_is_compared() {
+    fn baseline_is_the_same_sweep_at_the_last_other_commit() {
         let mut other = mark("d", 1);
         other.what = "another".to_owned();
         let lines = [mark("a", 1), mark("b", 2), other, mark("c", 3)];
@@ -185,7 +186,7 @@ mod tests {
         assert_eq!(short.before(&read), None);
         assert!(
             Mark::read("{}")
-                .expect_err("no line")
+                .expect_err("the line is invalid")
                 .starts_with("line 1: ")
         );
     }

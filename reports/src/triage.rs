@@ -1,5 +1,5 @@
-//! An issue's text for each distinct failure of a sweep: the same text for the same sweep, with a
-//! marker by which a tracker can be asked whether it was filed already.
+//! Drafts an issue for each distinct failure of a sweep. The text is deterministic, and contains a
+//! marker for finding duplicates in an issue tracker.
 
 use serde::Serialize;
 
@@ -11,7 +11,7 @@ use crate::precedes::Preceded;
 use crate::summary::Failure;
 use crate::table::count;
 
-/// A title says so many characters of the message.
+/// The most characters of the failure's message in a title.
 const TITLE_MAX: usize = 90;
 /// The most characters of a check's name in a title. GitHub allows 256 for the whole title.
 const CHECK_MAX: usize = 60;
@@ -23,50 +23,50 @@ const MESSAGE_MAX: usize = 4_000;
 /// The most characters of any other user text in a body's sentences.
 const PHRASE_MAX: usize = 500;
 
-/// What the sweep was.
+/// The description of the sweep that found a failure.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sweep<'a> {
-    /// What was run: `the mix, seeds 0..2000`.
+    /// The scenarios and seeds, such as `the default suite, seeds 0..2000`.
     pub title: &'a str,
-    /// Runs.
+    /// The number of runs.
     pub runs: u64,
     /// The version, the commit and the hash of the sources.
     pub build: &'a str,
-    /// Options of the runs, to be pasted after a replay's name.
+    /// The sweep's run options, with a leading space, to append to a replay command.
     pub options: &'a str,
 }
 
-/// An issue.
+/// A draft of an issue.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Issue {
-    /// The failure.
+    /// The failure's fingerprint.
     pub fingerprint: String,
     /// The check and the start of the first failing run's message, as plain text. It may differ
     /// between sweeps: use [`Self::marker`] to find duplicates.
     pub title: String,
-    /// What the body holds, and no other issue.
+    /// A string that occurs in this issue's body and in no issue for another failure.
     pub marker: String,
-    /// Markdown, short enough for a GitHub issue.
+    /// The body in Markdown, short enough for a GitHub issue.
     pub body: String,
-    /// Runs that failed so.
+    /// The number of runs with this failure.
     pub runs: u64,
 }
 
 impl Issue {
-    /// The issue as one Markdown document, with the title as its heading.
+    /// Renders the issue as one Markdown document, with the title as its heading.
     #[must_use]
     pub fn to_markdown(&self) -> String {
         format!("# {}\n\n{}\n", markdown_text(&self.title), self.body)
     }
 }
 
-/// The marker of a failure.
+/// Returns the marker for a failure's fingerprint.
 #[must_use]
 pub fn marker(fingerprint: &str) -> String {
     format!("synod-fingerprint: {fingerprint}")
 }
 
-/// The issue of a failure. `shrunk` is its smallest reproducer.
+/// Drafts the issue for `failure`. `shrunk` is the text of its smallest reproducer.
 #[must_use]
 pub fn issue(
     failure: &Failure,
@@ -97,7 +97,7 @@ pub fn issue(
     );
     if let Some(preceded) = preceded {
         body.push_str(&format!(
-            "\n{} of {} stand behind it.\n",
+            "\nThe failure occurred with {} in {}.\n",
             count(preceded.seeds, "independent seed"),
             count(preceded.scenarios, "scenario")
         ));
@@ -126,7 +126,7 @@ pub fn issue(
     );
     if let Some(shrunk) = shrunk {
         let section = format!(
-            "\nThe smallest run that was found; save it as `shrunk.toml`, then `synod replay \
+            "\nThis is the smallest reproducer found. Save it as `shrunk.toml`, then run `synod replay \
              shrunk.toml` and `synod explain shrunk.toml`:\n\n{}",
             fenced_block("toml", shrunk)
         );
@@ -156,11 +156,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_issue_has_its_marker_and_what_to_paste() {
+    fn issue_has_its_marker_command_and_reproducer() {
         let summary = crate::text::tests::example();
         let mut failure = summary.failures[0].clone();
         let sweep = Sweep {
-            title: "the mix, seeds 0..3",
+            title: "the default suite, seeds 0..3",
             runs: 3,
             build: "synod 1, commit abc",
             options: " --checks client",
@@ -168,7 +168,9 @@ mod tests {
         let one = issue(&failure, None, Some("format = 1\n"), &sweep);
         assert!(one.body.starts_with(&format!("<!-- {} -->\n", one.marker)));
         let has = |part: &str| assert!(one.body.contains(part), "{part}: {}", one.body);
-        has("in 1 run of 3 of the mix, seeds 0..3, first safety/stale-read seed 1:\n\n    key");
+        has(
+            "in 1 run of 3 of the default suite, seeds 0..3, first safety/stale-read seed 1:\n\n    key",
+        );
         has("synod replay safety/stale-read --seed 1 --checks client\n```\n");
         has("```toml\nformat = 1\n```\n");
         failure.message = "key \"other\": read <77> & found 8".to_owned();

@@ -1,27 +1,26 @@
-//! How long clients waited, over many runs: quantiles of a histogram with three significant digits
-//! (HdrHistogram, Tene).
+//! Latency percentiles over many runs, from an HdrHistogram (Tene) with three significant digits.
 
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 
-/// Quantiles, in microseconds of simulated time, each at most 0.1 % too long.
+/// Latency percentiles in microseconds of simulated time. Each is at most 0.1 % too high.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
 pub struct Waits {
-    /// Answers.
+    /// The number of samples.
     pub count: u64,
-    /// Half of them came within this.
+    /// The median.
     pub p50: u64,
-    /// 99 of a hundred.
+    /// The 99th percentile.
     pub p99: u64,
-    /// 999 of a thousand.
+    /// The 99.9th percentile.
     pub p999: u64,
-    /// All.
+    /// The maximum.
     pub max: u64,
 }
 
-/// Collects waits.
+/// A histogram of latencies.
 #[derive(Clone)]
 pub struct Collected(Histogram<u64>);
 
@@ -32,17 +31,17 @@ impl Default for Collected {
 }
 
 impl Collected {
-    /// Adds waits.
+    /// Records latencies, in microseconds.
     pub fn add(&mut self, waits: &[u64]) {
         waits.iter().for_each(|wait| self.0 += *wait);
     }
 
-    /// Adds others.
+    /// Merges another histogram into this one.
     pub fn join(&mut self, other: &Self) {
         self.0 += &other.0;
     }
 
-    /// What they add up to.
+    /// Returns the percentiles of the recorded latencies.
     #[must_use]
     pub fn waits(&self) -> Waits {
         Waits {
@@ -60,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_of_all_that_was_collected() {
+    fn percentiles_cover_merged_histograms() {
         let [mut one, mut two] = [Collected::default(), Collected::default()];
         assert_eq!(one.waits(), Waits::default());
         one.add(&(1..=500).collect::<Vec<_>>());

@@ -1,14 +1,17 @@
 //! Translates a failure message back to the wording in which it was first released.
 //!
-//! A fingerprint hashes the message, and users keep fingerprints in `--known` files and issue markers. Rewording a
-//! message therefore needs a row in `reworded/`, with the current wording, a tab, and the released wording:
+//! A fingerprint hashes the message, and users keep fingerprints in `--known` files and issue
+//! markers. Rewording a message therefore needs a row in `reworded/`, with the current wording, a
+//! tab, and the released wording:
 //!
-//! - `{name}` stands for one word or one quoted string, and `{name*}` for any text, which is translated in turn.
-//! - A row may match any part of a message, so a message that is built from phrases has one row per phrase.
+//! - `{name}` stands for one word or one quoted string, and `{name*}` for any text, which is
+//!   translated in turn.
+//! - A row may match any part of a message, so a message that is built from phrases has one row per
+//!   phrase.
 //! - The released side may leave out a placeholder, and may use any number in place of one.
 //!
-//! `reworded/contracts.tsv` has the current name, the released name and the released panic location of each engine
-//! assertion.
+//! `reworded/contracts.tsv` has the current name, the released name and the released panic location
+//! of each engine assertion.
 
 use std::sync::{LazyLock, OnceLock};
 
@@ -52,7 +55,8 @@ pub(super) fn released_wording(message: &str) -> String {
     translate(&ROWS, message)
 }
 
-/// Replaces matches from left to right. Of the rows that match at one place, the one with most literal text wins.
+/// Replaces matches from left to right. Of the rows that match at one place, the one with most
+/// literal text wins.
 fn translate(rows: &[Row], message: &str) -> String {
     let (mut translated, mut rest) = (String::new(), message);
     loop {

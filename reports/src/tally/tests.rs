@@ -1,10 +1,10 @@
-//! What runs add up to, and when what is missing among them says something.
+//! Tests of aggregation, vacuity and expected failures.
 
 use super::*;
 use crate::line::tests::line;
 use crate::summary::Ending;
 
-/// So many passing runs in which `stability` was a judge, and compared something in this many.
+/// Returns the vacuities of `runs` passing runs, in `some` of which `stability` made a comparison.
 fn compared(runs: u64, some: u64) -> Vec<Vacuity> {
     let lines = (0..runs).map(|seed| {
         let mut line = line("safety/x", seed);
@@ -15,8 +15,8 @@ fn compared(runs: u64, some: u64) -> Vec<Vacuity> {
 }
 
 #[test]
-fn a_check_that_hardly_ever_looked_makes_a_sweep_vacuous() {
-    assert!(compared(199, 0).is_empty(), "too few runs to say so");
+fn check_with_almost_no_comparisons_makes_a_sweep_vacuous() {
+    assert!(compared(199, 0).is_empty(), "199 runs are too few");
     assert!(compared(200, 3).is_empty());
     for some in [0, 2] {
         let found = compared(200, some);
@@ -33,7 +33,7 @@ fn a_check_that_hardly_ever_looked_makes_a_sweep_vacuous() {
 }
 
 #[test]
-fn runs_that_failed_say_nothing_about_checks_that_did_not_look() {
+fn failing_runs_do_not_make_a_check_vacuous() {
     let lines = (0..500).map(|seed| {
         let mut line = failing(seed, "agreement", "two values");
         line.record.checks = BTreeMap::from([("stability".to_owned(), 0)]);
@@ -62,7 +62,7 @@ fn summary(
 }
 
 #[test]
-fn runs_that_said_nothing_are_told_of_and_are_no_failures() {
+fn inconclusive_runs_are_reported_but_are_not_failures() {
     let lines = (7..10).map(|seed| {
         let mut line = failing(seed, "events", "the budget ran out");
         line.record.verdict = Verdict::Inconclusive;
@@ -80,7 +80,7 @@ fn runs_that_said_nothing_are_told_of_and_are_no_failures() {
 }
 
 #[test]
-fn runs_without_a_verdict_lower_no_risk() {
+fn undecided_runs_do_not_lower_the_failure_rate_bound() {
     let lines = |undecided: u64| {
         let verdicts = [Verdict::Inconclusive, Verdict::Vacuous, Verdict::Excused];
         let undecided = (0..undecided).zip(verdicts.into_iter().cycle());
@@ -97,7 +97,7 @@ fn runs_without_a_verdict_lower_no_risk() {
 }
 
 #[test]
-fn failures_that_were_expected_lower_no_risk() {
+fn expected_failures_do_not_lower_the_failure_rate_bound() {
     let lines = (0..50).map(|seed| ResultLine {
         expected: Some(true),
         ..line("a", seed)
@@ -106,7 +106,7 @@ fn failures_that_were_expected_lower_no_risk() {
 }
 
 #[test]
-fn what_never_failed_in_enough_runs_says_how_rare_a_failure_is() {
+fn groups_with_enough_runs_and_no_failure_get_a_bound() {
     let runs = |scenario: &'static str, strategy: &'static str, runs: u64| {
         (0..runs).map(move |seed| ResultLine {
             strategy: Some(strategy.to_owned()),
@@ -133,7 +133,7 @@ fn what_never_failed_in_enough_runs_says_how_rare_a_failure_is() {
     for verdict in [Verdict::Safety, Verdict::Nondeterministic] {
         assert_eq!(names(&|line| line.record.verdict = verdict), none);
     }
-    // A lost run may have been of any strategy.
+    // A lost run may have used any strategy.
     let lost = |line: &mut ResultLine| {
         line.record = RunRecord::blank("other", 7, Verdict::Lost);
         line.strategy = None;
@@ -148,7 +148,7 @@ fn what_never_failed_in_enough_runs_says_how_rare_a_failure_is() {
 }
 
 #[test]
-fn many_failing_seeds_are_few_failures() {
+fn failing_runs_are_grouped_by_fingerprint() {
     let lines = (0..37)
         .map(|seed| failing(seed, "agreement", &format!("slot {seed}: two values")))
         .chain([failing(90, "linearizability", "no order")]);
@@ -194,7 +194,7 @@ fn a_fault_that_never_took_effect_is_vacuous_only_with_enough_runs() {
 }
 
 #[test]
-fn a_fault_in_many_scenarios_is_judged_over_all_of_them() {
+fn vacuity_of_a_fault_is_also_checked_across_scenarios() {
     let runs = (0..FLOOR_RUNS).map(|seed| {
         let mut line = line(if seed % 2 == 0 { "a" } else { "b" }, seed);
         line.planned = vec!["bit-rot".to_owned()];
@@ -226,7 +226,7 @@ fn a_milestone_that_no_run_reached_is_vacuous() {
 }
 
 #[test]
-fn an_expected_failure_must_come_often_enough() {
+fn expected_failure_must_reach_its_required_rate() {
     let demand = Demand {
         expect_failure: Some("linearizability".to_owned()),
         at_least_ppm: 100_000,
@@ -250,7 +250,7 @@ fn an_expected_failure_must_come_often_enough() {
 }
 
 #[test]
-fn an_expected_failure_that_stays_away_is_told_and_known_as_others_are() {
+fn missing_expected_failure_is_reported_and_can_be_known() {
     let demand = Demand {
         expect_failure: Some("linearizability".to_owned()),
         at_least_ppm: 500_000,
@@ -301,7 +301,7 @@ fn an_expected_failure_that_stays_away_is_told_and_known_as_others_are() {
 }
 
 #[test]
-fn what_is_known_in_one_scenario_counts_in_another_and_is_shown_by_a_run_of_that() {
+fn failure_known_in_one_scenario_still_fails_in_another() {
     let stalls = |scenario: &str, seed| {
         let mut line = line(scenario, seed);
         line.record.verdict = Verdict::Liveness;
@@ -337,7 +337,7 @@ fn what_is_known_in_one_scenario_counts_in_another_and_is_shown_by_a_run_of_that
 }
 
 #[test]
-fn a_failure_that_is_due_often_is_missed_early() {
+fn frequent_expected_failure_is_checked_after_few_runs() {
     let demand = Demand {
         expect_failure: Some("linearizability".to_owned()),
         at_least_ppm: 500_000,
@@ -355,7 +355,7 @@ fn a_failure_that_is_due_often_is_missed_early() {
 }
 
 #[test]
-fn a_lost_run_is_a_failure_and_no_panic() {
+fn lost_run_is_a_failure_distinct_from_a_panic() {
     let mut hung = line("a", 1);
     hung.record.verdict = Verdict::Lost;
     hung.record.check = Some("hang".to_owned());
@@ -372,7 +372,7 @@ fn a_lost_run_is_a_failure_and_no_panic() {
         ),
         ("lost", 1)
     );
-    let title = "the mix";
+    let title = "the default suite";
     let text = crate::text::verdict(&summary, title);
     assert!(
         text.contains("1 pass, 1 lost\n  lost `hang` in 1 run"),
@@ -400,7 +400,7 @@ fn a_lost_run_is_a_failure_and_no_panic() {
 }
 
 #[test]
-fn unequal_digests_are_counted_apart() {
+fn nondeterminism_is_counted_separately_from_failures() {
     let mut two = line("a", 1);
     two.twice = true;
     two.record.verdict = Verdict::Nondeterministic;
