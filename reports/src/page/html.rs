@@ -1,16 +1,17 @@
-//! The page as one HTML file: markup, style and script are fixed, and what the page knows stands
-//! beside them as JSON that only the script reads.
+//! Renders a [`Page`] as one HTML file. The markup, style and script are fixed, and the report's
+//! data is embedded as JSON.
 //!
-//! Nothing of a history can become markup or script. In the JSON no `<` is left, so that nothing ends
-//! its element; the script puts texts where they belong as text; and the policy at the head lets no
-//! other script run than the one that carries the page's number, and nothing be loaded or sent.
+//! Text from a history cannot become markup or script. The JSON contains no `<`, so it cannot close
+//! its element. The script inserts strings only as text nodes. The content security policy runs
+//! only the script that carries the nonce, and forbids all network access.
 
 use xxhash_rust::xxh3::xxh3_128;
 
 use crate::escape::escape;
+use crate::page::focus::Focus;
 use crate::page::model::Page;
 
-/// No page is larger.
+/// The exclusive upper bound on the size of a report, in bytes.
 pub const BYTES_MAX: usize = 3_000_000;
 
 const MARKUP: &str = include_str!("app/page.html");
@@ -27,21 +28,22 @@ const SCRIPT: [&str; 9] = [
     include_str!("app/main.js"),
 ];
 
-/// The page, in fewer than [`BYTES_MAX`] bytes.
+/// Renders the report. Data far from the violation is dropped to stay below [`BYTES_MAX`].
 #[must_use]
 pub fn html(page: &Page) -> String {
     let script = format!("\"use strict\";\n(() => {{\n{}}})();\n", SCRIPT.concat());
-    // A fifth may be `<` and the like, which take six bytes each; where it is more, once again.
+    // Escaping turns `<` and similar characters into six bytes, so retry with less data if needed.
     let room = BYTES_MAX - MARKUP.len() - STYLE.len() - script.len() - 10_000;
     let mut within = room;
     let data = loop {
-        let data = as_data(&page.json_within(within));
+        let data = escape_json(&page.json_within(within));
         if data.len() <= room {
             break data;
         }
         within /= 2;
     };
-    let number = format!("{:032x}", xxh3_128(data.as_bytes()));
+    let nonce = format!("{:032x}", xxh3_128(data.as_bytes()));
+    let focus = serde_json::to_string(&Focus::of(page)).expect("a focus is plain data");
     let mut title = format!("{}: {}", page.title, page.verdict);
     crate::page::narrow::clip(&mut title, 200);
     MARKUP
@@ -53,7 +55,8 @@ pub fn html(page: &Page) -> String {
                 _ => ("", part),
             };
             match name {
-                "number" => out.push_str(&number),
+                "number" => out.push_str(&nonce),
+                "focus" => out.push_str(&escape(&focus)),
                 "title" => out.push_str(&escape(&title)),
                 "style" => out.push_str(STYLE),
                 "data" => out.push_str(&data),
@@ -65,9 +68,9 @@ pub fn html(page: &Page) -> String {
         })
 }
 
-/// JSON as it may stand in a script element: the same JSON, and nothing in it that HTML, or an old
-/// JavaScript, would take for the end of something.
-fn as_data(json: &str) -> String {
+/// Escapes the characters that could end a script element or, in old JavaScript, a string. The JSON
+/// keeps its value.
+fn escape_json(json: &str) -> String {
     let mut out = String::with_capacity(json.len() + json.len() / 16);
     for c in json.chars() {
         match c {
@@ -88,7 +91,7 @@ mod tests {
     const EVIL: &str = "</script><script>alert(1)</script><!--\u{2028}\u{202e}]]>{{script}}&amp;";
 
     #[test]
-    fn what_a_history_says_is_data_and_comes_back_whole() {
+    fn markup_in_a_history_is_escaped_and_round_trips() {
         let page = Page {
             title: EVIL.to_owned(),
             message: Some(EVIL.to_owned()),
@@ -107,14 +110,14 @@ mod tests {
         );
         assert!(!html.contains("alert(1)</script>"));
         let (_, data) = html.split_once("application/json\">").expect("the data");
-        let (data, _) = data.split_once("</script>").expect("its end");
+        let (data, _) = data.split_once("</script>").expect("the end of the data");
         assert!(!data.contains(['<', '>', '&', '\u{2028}']));
         let back: Page = serde_json::from_str(data).expect("JSON");
         assert_eq!(back, page);
     }
 
     #[test]
-    fn no_page_is_larger_than_its_bound() {
+    fn report_stays_below_its_size_limit() {
         let happenings = (0..60_000)
             .map(|number| Happening {
                 at: At {
@@ -134,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn the_policy_allows_no_network_and_no_other_script() {
+    fn policy_forbids_network_access_and_other_scripts() {
         let html = html(&Page::default());
         let policy = html
             .split_once("Content-Security-Policy\" content=\"")

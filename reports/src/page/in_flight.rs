@@ -32,7 +32,7 @@ impl Page {
         self.happenings.sort_by_key(|happening| happening.at.number);
     }
 
-    /// The send event numbers of the messages that are marked as still in flight.
+    /// Returns the send event numbers of the messages that are marked as still in flight.
     #[must_use]
     pub fn in_flight(&self) -> BTreeSet<u64> {
         let marks = self.happenings.iter().filter(|it| self.is_mark(it));

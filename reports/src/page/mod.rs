@@ -1,8 +1,10 @@
-//! One page about one run, or about one history: what a person opens to see why it failed.
+//! The HTML report of one run or one recorded history.
 //!
-//! [`model`] is what the page knows, [`narrow`] keeps that within bounds, [`html`] makes one file of
-//! it that needs no network, and [`perfetto`] writes the same for a viewer of traces.
+//! [`model`] holds the report's data, [`narrow`] limits its size, [`html`] renders it as one
+//! self-contained file, and [`perfetto`] renders the same data for a trace viewer.
 
+mod diagnosis;
+mod focus;
 pub mod html;
 mod in_flight;
 pub mod model;

@@ -1,14 +1,13 @@
-//! What a page knows of a run, or of somebody's history: plain data, in the order in which it
-//! happened.
+//! The data of an HTML report, for a simulated run or a recorded history.
 //!
-//! An event's number orders everything in a run; times are nanoseconds since its beginning. What
-//! there is much of is written as rows without names, because a page has few bytes for it.
+//! Event numbers give the total order of a run. Times are nanoseconds since its start. Messages and
+//! replica events are numerous, so they are serialised as arrays without field names.
 
 use serde::{Deserialize, Serialize};
 
 use crate::waits::Waits;
 
-/// When something happened.
+/// The position of an event in a run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "(u64, u64)", into = "(u64, u64)")]
 pub struct At {
@@ -30,75 +29,76 @@ impl From<At> for (u64, u64) {
     }
 }
 
-/// All that a page shows.
+/// The contents of an HTML report.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Page {
-    /// What was run, or read.
+    /// The scenario and seed, or the name of the history file.
     pub title: String,
-    /// How it ended, in a word.
+    /// The name of the verdict.
     pub verdict: String,
-    /// Whether that is a failure.
+    /// Whether the verdict is a failure.
     pub failed: bool,
     /// The check that failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<String>,
-    /// What it says.
+    /// The failure message.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
-    /// The command that gives this run again.
+    /// The command that replays the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reproduce: Option<String>,
-    /// Names and figures of the run, as they are shown.
+    /// Names and formatted values for the report's header.
     pub figures: Vec<(String, String)>,
-    /// Who takes part: replicas before clients.
+    /// The replicas, followed by the clients.
     pub lanes: Vec<Lane>,
-    /// Names of the kinds of messages and of happenings.
+    /// The names of message types and event kinds.
     pub kinds: Vec<String>,
-    /// Names of ballots.
+    /// The formatted ballots.
     pub ballots: Vec<String>,
     /// The last event of the run.
     pub end: At,
-    /// Where the violation is seen.
+    /// The event at which the report opens: the violation or, for a liveness failure, the last
+    /// progress (see [`Page::set_stall`]).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub violation: Option<At>,
-    /// What lasts: of the whole run.
+    /// The leaderships, downtimes and faults of the whole run.
     pub spans: Vec<Span>,
-    /// Spans that are left out.
+    /// The number of spans omitted to limit the report's size.
     pub spans_left_out: u64,
-    /// Which part of the run is here message by message.
+    /// The part of the run whose individual events are included.
     pub window: Window,
-    /// What each replica is where the window begins.
+    /// The state of each replica at the start of the window.
     pub states: Vec<Vec<Change>>,
-    /// Names of what changes in a replica.
+    /// The names of the fields of a replica's state.
     pub aspects: Vec<String>,
-    /// Messages of the window, by the numbers of their sending.
+    /// The messages in the window, in send order.
     pub messages: Vec<Message>,
-    /// All else that happens in the window.
+    /// The replica events and faults in the window.
     pub happenings: Vec<Happening>,
-    /// What clients asked for in the window, by the numbers of their calls.
+    /// The client operations that overlap the window, in call order.
     pub operations: Vec<Operation>,
-    /// Operations of the history that are left out.
+    /// The number of omitted operations of the history.
     pub operations_left_out: u64,
-    /// Why the history is not linearizable.
+    /// The counterexample, if the history is not linearizable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub explanation: Option<Explanation>,
-    /// Percentiles of how long somebody waited, by what for.
+    /// Latency percentiles, each with a label such as the operation's kind.
     pub waits: Vec<(String, Waits)>,
-    /// The bake-in curve: by the number of an event, how probable the failure was by then (0 to 1).
+    /// Pairs of an event number and the probability (0 to 1) that a re-run from that event fails.
     pub bake_in: Vec<(u64, f64)>,
 }
 
-/// Somebody who takes part.
+/// A horizontal line of the diagram: one replica, client or process.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Lane {
-    /// `r1`, `c2`, `process 3`.
+    /// The label, such as `r1`, `c2` or `process 3`.
     pub name: String,
-    /// Which sort.
+    /// Whether the lane is a replica or a client.
     pub sort: Sort,
 }
 
-/// A sort of those who take part.
+/// The type of a [`Lane`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Sort {
@@ -109,30 +109,30 @@ pub enum Sort {
     Client,
 }
 
-/// Something that lasts.
+/// An interval of a run, such as a leadership or a fault.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Span {
-    /// What it is.
+    /// The type of the span.
     pub sort: SpanSort,
-    /// Its name: a ballot, a kind of fault.
+    /// The ballot, the fault's kind, or the cause of a downtime.
     pub name: String,
-    /// From here.
+    /// The first event.
     pub from: At,
-    /// To here.
+    /// The last event.
     pub to: At,
-    /// Whom it concerns, by places among the lanes; nobody: everybody.
+    /// The affected lanes, as indices into [`Page::lanes`]. Empty means all replicas.
     pub lanes: Vec<u16>,
 }
 
-/// What lasts.
+/// The type of a [`Span`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SpanSort {
-    /// A replica leads.
+    /// A replica is leader.
     Leads,
-    /// A replica asks for votes.
+    /// A replica is a candidate.
     Campaigns,
-    /// A fault holds.
+    /// A fault is active.
     Fault,
     /// A replica is down.
     Down,
@@ -140,36 +140,36 @@ pub enum SpanSort {
     Paused,
 }
 
-/// Which part of a run is on the page event by event.
+/// The part of a run whose individual events are in the report.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Window {
-    /// From here.
+    /// The first event.
     pub from: At,
-    /// To here.
+    /// The last event.
     pub to: At,
-    /// So many messages and happenings before it are left out.
+    /// The number of omitted events before the window.
     pub before: u64,
-    /// So many behind it.
+    /// The number of omitted events after the window.
     pub behind: u64,
 }
 
-/// A message.
+/// A message and its deliveries.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "MessageRow", into = "MessageRow")]
 pub struct Message {
-    /// From which lane.
+    /// The sender, as an index into [`Page::lanes`].
     pub from: u16,
-    /// To which.
+    /// The receiver, as an index into [`Page::lanes`].
     pub to: u16,
-    /// Which kind.
+    /// The message type, as an index into [`Page::kinds`].
     pub kind: u16,
-    /// When it was sent; `None` if that was before the window.
+    /// The send event, or `None` if the send precedes the window.
     pub sent: Option<At>,
-    /// When each copy arrived. Empty if it was lost or is listed by [`Page::in_flight`].
+    /// The delivery of each copy. Empty if the message was lost or is in [`Page::in_flight`].
     pub delivered: Vec<At>,
-    /// The first and the last slot that it is about.
+    /// The first and the last slot in the message, inclusive.
     pub slots: Option<(u64, u64)>,
-    /// Its ballot, by its place among the names.
+    /// The message's ballot, as an index into [`Page::ballots`].
     pub ballot: Option<u32>,
 }
 
@@ -211,24 +211,24 @@ impl From<Message> for MessageRow {
     }
 }
 
-/// What changes in a replica: the aspect, by its place among their names, and what it is now.
+/// A new value for one field of a replica's state. The number indexes [`Page::aspects`].
 pub type Change = (u16, String);
 
-/// Something that happens at one place.
+/// An event other than a send or a delivery: a replica event or a fault.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(from = "HappeningRow", into = "HappeningRow")]
 pub struct Happening {
-    /// When.
+    /// The event's number and time.
     pub at: At,
-    /// In which lane; none: it concerns the whole.
+    /// The replica's lane, or `None` for an event of the whole cluster.
     pub lane: Option<u16>,
-    /// Which kind.
+    /// The event's kind, as an index into [`Page::kinds`].
     pub kind: u16,
-    /// The slot that it is about.
+    /// The slot that the event concerns.
     pub slot: Option<u64>,
-    /// What happens, in words.
+    /// The event's description, without the replica's name.
     pub text: String,
-    /// What is another thing in the replica from then on.
+    /// The changes that the event makes to the replica's state.
     pub changes: Vec<Change>,
 }
 
@@ -253,57 +253,57 @@ impl From<Happening> for HappeningRow {
     }
 }
 
-/// What became of an operation, as far as its client knows.
+/// The outcome of an operation, as far as its client knows.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fate {
-    /// It took effect.
+    /// The operation was executed and answered.
     #[default]
     Ok,
-    /// It had no effect.
+    /// The operation had no effect.
     Fail,
-    /// Nobody knows.
+    /// The operation may or may not have taken effect (Jepsen's `info`).
     Unknown,
 }
 
-/// An operation of a client.
+/// A client operation.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Operation {
-    /// Its number in the history, by which an explanation names it.
+    /// The operation's index in the history. An [`Explanation`] refers to operations by this index.
     pub id: u32,
-    /// In which lane.
+    /// The client, as an index into [`Page::lanes`].
     pub lane: u16,
-    /// The process of the history.
+    /// The process number in the history.
     pub process: i64,
-    /// Its key, where there are keys.
+    /// The key, if the model has keys.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub key: Option<String>,
-    /// What it did and what came back, in words.
+    /// The operation and its result, as text.
     pub text: String,
-    /// When it was called.
+    /// The invocation.
     pub call: At,
-    /// When its end was known; none: never.
+    /// The completion, or `None` if there was none.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub ret: Option<At>,
-    /// How it ended.
+    /// The outcome.
     pub fate: Fate,
-    /// The slot that ordered it.
+    /// The log slot at which the operation was executed.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub slot: Option<u64>,
 }
 
-/// Why a history is not linearizable.
+/// The counterexample of a non-linearizable history. Operations are [`Operation::id`] values.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Explanation {
-    /// The operation that cannot be placed.
+    /// The operation that cannot be linearized.
     pub operation: u32,
-    /// The longest order that was found of what came before.
+    /// The longest partial linearization of the earlier events.
     pub order: Vec<u32>,
-    /// So many of its first operations are left out.
+    /// The number of operations omitted from the start of `order`.
     pub order_left_out: u64,
-    /// Operations that contradict each other.
+    /// The operations whose results contradict each other.
     pub guilty: Vec<u32>,
-    /// All of it in words.
+    /// The whole counterexample as text.
     pub text: String,
 }
 
@@ -312,7 +312,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_come_back_as_what_they_were() {
+    fn array_rows_round_trip() {
         let at = |number| At {
             number,
             time: number * 10,
@@ -332,7 +332,7 @@ mod tests {
                 lane: Some(1),
                 kind: 2,
                 slot: None,
-                text: "votes".to_owned(),
+                text: "accepts".to_owned(),
                 changes: vec![(0, "up".to_owned())],
             }],
             ..Page::default()
@@ -342,7 +342,7 @@ mod tests {
             json.contains("[1,2,3,[4,40],[[5,50],[9,90]],[6,7],0]"),
             "{json}"
         );
-        let back: Page = serde_json::from_str(&json).expect("it was written just now");
+        let back: Page = serde_json::from_str(&json).expect("the JSON is valid");
         assert_eq!(back, page);
     }
 }

@@ -1,27 +1,28 @@
-//! A page within so many bytes: what is far from the violation goes first, and the page says how much
-//! went.
+//! Limits the size of a [`Page`]. Data furthest from the violation is dropped first, and the page
+//! counts what was dropped.
 
 use crate::page::model::{At, Change, Happening, Message, Page};
 
-/// Longer texts are cut.
+/// The maximum length of a text, in characters.
 const TEXT_MAX: usize = 4_000;
-/// Of each of these there are at most so many: figures, lanes, names, states.
+/// The maximum number of header figures and of latency rows.
 const LIST_MAX: usize = 600;
-/// So many times a page is made smaller, at most; each time half of what there is goes.
-const TRIES: usize = 40;
+/// The maximum number of times that a page is halved.
+const HALVINGS_MAX: usize = 40;
 
 impl Page {
-    /// The page as JSON of at most so many bytes.
+    /// Serialises the page as JSON of at most `bytes` bytes. If no reduction fits, the result has
+    /// only the title and the verdict.
     #[must_use]
     pub fn json_within(&self, bytes: usize) -> String {
         let mut page = self.clone();
         page.clip(TEXT_MAX);
         let mut json = page.json();
-        for round in 0..TRIES {
+        for round in 0..HALVINGS_MAX {
             if json.len() <= bytes {
                 return json;
             }
-            // Texts come last: a page of few events, and each with all that it says, is of more use.
+            // Shorten texts last: a few complete events are more useful than many truncated ones.
             if round >= 8 {
                 page.clip(TEXT_MAX >> (round - 7).min(8));
             }
@@ -42,13 +43,13 @@ impl Page {
         serde_json::to_string(self).expect("plain data")
     }
 
-    /// What the page is about: the violation, or the end.
+    /// Returns the event around which data is kept: the violation, or else the end of the run.
     #[must_use]
     pub fn centre(&self) -> At {
         self.violation.unwrap_or(self.end)
     }
 
-    /// Leaves half of everything out, what is far from the centre.
+    /// Drops the half of each list that is furthest from the centre.
     fn halve(&mut self) {
         let rows = self.messages.len() + self.happenings.len();
         self.narrow(rows / 2);
@@ -68,8 +69,8 @@ impl Page {
         self.bake_in.drain(..half);
     }
 
-    /// Leaves out messages and happenings until there are so many, those that are farthest from the
-    /// centre first: three of four that stay lie before it.
+    /// Keeps the `rows` messages and other events nearest to the centre. Where possible, three
+    /// quarters of them precede the centre.
     pub fn narrow(&mut self, rows: usize) {
         let mut numbers: Vec<u64> = self.messages.iter().map(Message::number).collect();
         numbers.extend(self.happenings.iter().map(|one| one.at.number));
@@ -115,7 +116,7 @@ impl Page {
         }
     }
 
-    /// Cuts what is too long to be read.
+    /// Truncates every text to `most` characters, and overlong lists to [`LIST_MAX`] entries.
     fn clip(&mut self, most: usize) {
         let cut = |text: &mut String| clip(text, most);
         cut(&mut self.title);
@@ -155,27 +156,27 @@ impl Page {
 }
 
 impl Message {
-    /// When it is first seen.
+    /// Returns the send or, if the send precedes the window, the first delivery.
     #[must_use]
     pub fn first(&self) -> At {
         let arrived = self.delivered.first().copied();
         self.sent.or(arrived).unwrap_or_default()
     }
 
-    /// Of how many events it consists: its sending, and each arrival.
+    /// Returns the number of the message's events: the send and each delivery.
     #[must_use]
     pub fn events(&self) -> u64 {
         u64::from(self.sent.is_some()) + self.delivered.len() as u64
     }
 
-    /// The number by which it is ordered.
+    /// Returns the event number of [`Self::first`], by which messages are ordered.
     #[must_use]
     pub fn number(&self) -> u64 {
         self.first().number
     }
 }
 
-/// Changes come over a state.
+/// Applies `changes` to a replica's state.
 pub fn apply(state: &mut Vec<Change>, changes: &[Change]) {
     for (aspect, value) in changes {
         match state.iter_mut().find(|(known, _)| known == aspect) {
@@ -185,7 +186,7 @@ pub fn apply(state: &mut Vec<Change>, changes: &[Change]) {
     }
 }
 
-/// How far a time is from the centre, 0 when the centre lies in it.
+/// Returns the distance in events from an interval to `centre`, or 0 if the interval contains it.
 const fn distance(from: At, to: At, centre: u64) -> u64 {
     if centre < from.number {
         from.number - centre
@@ -194,7 +195,7 @@ const fn distance(from: At, to: At, centre: u64) -> u64 {
     }
 }
 
-/// Keeps the half that is nearest, in its order.
+/// Keeps the half of `list` with the smallest `far`, in order, and adds the rest to `left_out`.
 fn keep_near<T>(list: &mut Vec<T>, left_out: &mut u64, far: impl Fn(&T) -> u64) {
     let half = list.len() / 2;
     let mut distances: Vec<u64> = list.iter().map(&far).collect();
@@ -217,7 +218,7 @@ fn keep_near<T>(list: &mut Vec<T>, left_out: &mut u64, far: impl Fn(&T) -> u64) 
     *left_out += (before - list.len()) as u64;
 }
 
-/// Cuts a text at so many characters, and says so.
+/// Truncates `text` to `most` characters, and appends an ellipsis if it was longer.
 pub fn clip(text: &mut String, most: usize) {
     if text.len() <= most {
         return;
@@ -274,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_lies_round_the_violation_and_begins_with_the_state_of_then() {
+    fn window_surrounds_the_violation_and_starts_with_the_right_state() {
         let mut page = long(1_000);
         page.narrow(100);
         let numbers: Vec<u64> = page.happenings.iter().map(|one| one.at.number).collect();
@@ -285,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_keeps_to_its_bytes_and_says_what_it_left_out() {
+    fn json_fits_its_limit_and_counts_omitted_events() {
         let page = long(20_000);
         let whole = page.json_within(usize::MAX);
         for bytes in [whole.len() / 3, 100_000, 20_000, 1_000] {
@@ -293,20 +294,20 @@ mod tests {
             assert!(json.len() <= bytes, "{} of {bytes}", json.len());
             let back: Page = serde_json::from_str(&json).expect("JSON");
             assert_eq!(back.title, "a run");
-            let told = back.happenings.len() as u64 + back.window.before + back.window.behind;
-            assert!(told == 20_000 || bytes == 1_000, "{told} in {bytes}");
+            let total = back.happenings.len() as u64 + back.window.before + back.window.behind;
+            assert!(total == 20_000 || bytes == 1_000, "{total} in {bytes}");
         }
     }
 
     #[test]
-    fn what_is_nearest_stays_in_order() {
+    fn nearest_half_keeps_its_order() {
         let (mut list, mut left_out) = (vec![9_u64, 1, 5, 4, 6, 30], 0);
         keep_near(&mut list, &mut left_out, |one| one.abs_diff(5));
         assert_eq!((list, left_out), (vec![5, 4, 6], 3));
     }
 
     #[test]
-    fn texts_are_cut_between_characters() {
+    fn text_is_truncated_at_a_character_boundary() {
         let mut text = "äöü".to_owned();
         clip(&mut text, 2);
         assert_eq!(text, "äö…");

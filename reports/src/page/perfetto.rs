@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 
 use crate::page::model::{At, Happening, Message, Page, Span, SpanSort};
 
-/// The process of those who take part.
-const TAKES_PART: u32 = 1;
-/// The process of what lasts.
-const LASTS: u32 = 2;
+/// The trace process whose threads are the replicas and clients.
+const LANES_PID: u32 = 1;
+/// The trace process for leaderships, faults and downtimes.
+const SPANS_PID: u32 = 2;
 /// The longest slice for a send or a delivery.
 const SLICE_NS: u64 = 1_000;
 /// The least distance between two events on one track.
@@ -88,7 +88,7 @@ pub fn perfetto(page: &Page) -> String {
         events.push(json!({
             "name": happening.text, "cat": kind_name(page, happening.kind), "ph": "i",
             "s": if happening.lane.is_some() { "t" } else { "g" },
-            "ts": micros(start), "pid": TAKES_PART,
+            "ts": micros(start), "pid": LANES_PID,
             "tid": track(happening.lane.unwrap_or_default()),
             "args": {"event": at.number, "time_ns": at.time, "slot": happening.slot},
         }));
@@ -99,21 +99,21 @@ pub fn perfetto(page: &Page) -> String {
         let end = operation.ret.unwrap_or(page.end);
         events.push(json!({
             "name": operation.text, "cat": "operation", "ph": "b", "id": id,
-            "ts": micros(operation.call.time), "pid": TAKES_PART, "tid": tid,
+            "ts": micros(operation.call.time), "pid": LANES_PID, "tid": tid,
             "args": {"key": operation.key, "process": operation.process, "slot": operation.slot},
         }));
         events.push(json!({
             "name": operation.text, "cat": "operation", "ph": "e", "id": id,
-            "ts": micros(end.time), "pid": TAKES_PART, "tid": tid,
+            "ts": micros(end.time), "pid": LANES_PID, "tid": tid,
         }));
     }
     for (id, span) in (0_u64..).zip(&page.spans) {
-        lasts(&mut events, id, span, &lane);
+        add_span(&mut events, id, span, &lane);
     }
     if let Some(at) = page.violation {
         events.push(json!({
             "name": page.message.as_deref().unwrap_or("violation"), "cat": "violation",
-            "ph": "i", "s": "g", "ts": micros(at.time), "pid": TAKES_PART, "tid": track(0),
+            "ph": "i", "s": "g", "ts": micros(at.time), "pid": LANES_PID, "tid": track(0),
             "args": {"event": at.number, "check": page.check},
         }));
     }
@@ -131,18 +131,18 @@ fn names(page: &Page) -> Vec<Value> {
         let tid = track(lane);
         [
             json!({
-                "name": "thread_name", "ph": "M", "pid": TAKES_PART, "tid": tid,
+                "name": "thread_name", "ph": "M", "pid": LANES_PID, "tid": tid,
                 "args": {"name": it.name},
             }),
             json!({
-                "name": "thread_sort_index", "ph": "M", "pid": TAKES_PART, "tid": tid,
+                "name": "thread_sort_index", "ph": "M", "pid": LANES_PID, "tid": tid,
                 "args": {"sort_index": tid},
             }),
         ]
     });
     [
-        process(TAKES_PART, &page.title),
-        process(LASTS, "leaders, faults, those who are down"),
+        process(LANES_PID, &page.title),
+        process(SPANS_PID, "leaders, faults and downtime"),
     ]
     .into_iter()
     .chain(lanes)
@@ -171,7 +171,7 @@ fn slices(
         events.push(json!({
             "name": name, "cat": kind, "ph": "X",
             "ts": micros(layout.start(lane, at)), "dur": micros(layout.duration(lane, at)),
-            "pid": TAKES_PART, "tid": track(lane),
+            "pid": LANES_PID, "tid": track(lane),
             "args": {
                 "event": at.number, "time_ns": at.time, "slots": message.slots, "ballot": ballot,
             },
@@ -203,38 +203,42 @@ fn flows(events: &mut Vec<Value>, page: &Page, layout: &Layout, message: &Messag
             events.push(json!({
                 "name": kind_name(page, message.kind), "cat": "message", "ph": phase, "bp": "e",
                 "id": delivered.number, "ts": micros(layout.start(lane, at)),
-                "pid": TAKES_PART, "tid": track(lane),
+                "pid": LANES_PID, "tid": track(lane),
             }));
         }
     }
 }
 
-fn lasts<'a>(events: &mut Vec<Value>, id: u64, span: &Span, lane: &impl Fn(u16) -> &'a str) {
-    let who: Vec<&str> = span.lanes.iter().map(|it| lane(*it)).collect();
-    let who = who.join(" ");
+fn add_span<'a>(events: &mut Vec<Value>, id: u64, span: &Span, lane: &impl Fn(u16) -> &'a str) {
+    let replicas: Vec<&str> = span.lanes.iter().map(|it| lane(*it)).collect();
+    let replicas = replicas.join(" ");
     let (tid, category, name) = match span.sort {
-        SpanSort::Leads => (1, "leads", format!("{who} leads at {}", span.name)),
-        SpanSort::Campaigns => (1, "campaigns", format!("{who} campaigns at {}", span.name)),
-        SpanSort::Fault => (2, "fault", format!("{} {who}", span.name)),
-        SpanSort::Down => (3, "down", format!("{who}: {}", span.name)),
-        SpanSort::Paused => (3, "paused", format!("{who} is paused")),
+        SpanSort::Leads => (1, "leads", format!("{replicas} leads at {}", span.name)),
+        SpanSort::Campaigns => (
+            1,
+            "campaigns",
+            format!("{replicas} campaigns at {}", span.name),
+        ),
+        SpanSort::Fault => (2, "fault", format!("{} {replicas}", span.name)),
+        SpanSort::Down => (3, "down", format!("{replicas}: {}", span.name)),
+        SpanSort::Paused => (3, "paused", format!("{replicas} is paused")),
     };
     for (phase, at) in [("b", span.from), ("e", span.to)] {
         events.push(json!({
             "name": name, "cat": category, "ph": phase, "id": format!("span-{id}"),
-            "ts": micros(at.time), "pid": LASTS, "tid": tid, "args": {"event": at.number},
+            "ts": micros(at.time), "pid": SPANS_PID, "tid": tid, "args": {"event": at.number},
         }));
     }
 }
 
-/// Threads are numbered from 1.
+/// Returns the thread id of a lane. Thread ids start at 1.
 fn track(lane: u16) -> u32 {
     u32::from(lane) + 1
 }
 
 #[expect(
     clippy::cast_precision_loss,
-    reason = "the format wants microseconds; a run of days keeps its nanoseconds"
+    reason = "the format requires microseconds, and an f64 keeps nanosecond precision for days"
 )]
 fn micros(nanos: u64) -> f64 {
     nanos as f64 / 1_000.0
@@ -246,7 +250,7 @@ mod tests {
     use crate::page::model::Lane;
 
     #[test]
-    fn a_message_is_two_slices_and_an_arrow_and_a_lost_one_is_one() {
+    fn delivered_message_has_two_slices_and_lost_message_has_one() {
         let at = |number: u64| At {
             number,
             time: number * 1_500,
@@ -280,7 +284,7 @@ mod tests {
             "{trace:#}"
         );
         let arrival = events.iter().find(|one| one["name"] == "accept from r1");
-        let arrival = arrival.expect("it arrives");
+        let arrival = arrival.expect("the message is delivered");
         assert_eq!((&arrival["ts"], &arrival["tid"]), (&json!(6.0), &json!(2)));
     }
 }

@@ -72,7 +72,7 @@ function drawHistory() {
 
 function drawBar(pen, one, { from, to, y }) {
   const isStuck = one === stuck;
-  pen.fillStyle = isStuck ? colours.bad : one.ret ? colours.done : colours.unknown;
+  pen.fillStyle = isStuck ? colours.bad : one.fate === "unknown" ? colours.unknown : colours.done;
   pen.globalAlpha = one.fate === "fail" ? 0.5 : 1;
   pen.fillRect(from, y, to - from, BAR);
   pen.globalAlpha = 1;
@@ -112,6 +112,27 @@ function drawOrder(pen, width) {
     pen.fill();
   }
   pen.globalAlpha = 1;
+  if (diagnosis.state && wantedOf.has(stuck)) drawIllegalStep(pen, width, path[path.length - 1]);
+}
+
+// Continues the order from its last point with a dashed line to a cross on the failing operation,
+// labelled with the state in which that operation is illegal.
+function drawIllegalStep(pen, width, last) {
+  const { from, to, y } = barOf(stuck, width);
+  const [x, bottom] = [last ? Math.min(to, Math.max(last[0] + 2, from + 4)) : from + 4, y + BAR];
+  pen.strokeStyle = colours.bad;
+  pen.fillStyle = colours.bad;
+  pen.lineWidth = 2;
+  pen.setLineDash([5, 4]);
+  if (last) stroke(pen, ...last, x, bottom);
+  pen.setLineDash([]);
+  pen.strokeStyle = colours.ink;
+  stroke(pen, x - 5, bottom - 5, x + 5, bottom + 5);
+  stroke(pen, x - 5, bottom + 5, x + 5, bottom - 5);
+  labelBoxes = [];
+  const text = short(plain(`illegal when ${diagnosis.state.split("\n")[0]}`), 60);
+  const middle = y + BAR / 2;
+  placeLabel(pen, width, text, (wide) => [[from - wide - 8, middle], [to + 8, middle]]);
 }
 
 // The operation at a place of the picture.

@@ -36,6 +36,14 @@ const operationById = new Map(operations.map((one) => [one.id, one]));
 const explanation = page.explanation || null;
 const stuck = explanation ? operationById.get(explanation.operation) : undefined;
 
+// The decisive exchange (focus.rs), and the findings among the figures (diagnosis.rs).
+const exchange = JSON.parse(byId("data").dataset.focus);
+const decisive = new Set(messages.filter((message) => (
+  exchange && message.sent && exchange.messages.includes(message.sent[0]))));
+const isDiagnosis = ([name]) => name.startsWith("diagnosis: ");
+const diagnosis = Object.fromEntries(
+  page.figures.filter(isDiagnosis).map(([name, text]) => [name.split(" ")[1], text]));
+
 // Colours by kind, in the order in which kinds come; what comes again and again is grey.
 // Messages come first, then operations, then all else.
 const order = (point) => (point.sort === "happen" ? 2 : point.sort === "call" || point.sort === "return" ? 1 : 0);
@@ -45,6 +53,16 @@ const quiet = (kind) => kind.startsWith("heartbeat") || kind === "request" || ki
 const hueOf = new Map();
 for (const kind of kindsSeen.filter((kind) => !quiet(kind))) hueOf.set(kind, hueOf.size % 7);
 const hue = (kind) => (hueOf.has(kind) ? hueOf.get(kind) : 7);
+
+// There are more kinds than colours, so messages also differ by dash pattern and events by shape.
+const DASHES = [[], [6, 3], [2, 2], [8, 2, 2, 2], [2, 5], [12, 4]];
+const markOf = new Map();
+for (const group of [kindsSeen.filter(quiet), [...hueOf.keys()]]) {
+  group.forEach((kind, index) => markOf.set(kind, {
+    dash: DASHES[(quiet(kind) ? index : Math.floor(index / 7)) % DASHES.length],
+    shape: index,
+  }));
+}
 
 function kindOf(point) {
   return point.sort === "call" || point.sort === "return" ? "operation" : point.of.kind;
@@ -121,19 +139,19 @@ function slotsText(slots) {
 function textOf(point) {
   const { of } = point;
   const at = point.lane === null || point.lane === undefined ? "" : laneName(point.lane) + " ";
-  const ballot = of.ballot ? ` ${of.ballot}` : "";
+  const ballot = of.ballot ? ` ballot ${of.ballot}` : "";
   switch (point.sort) {
     case "send": {
       const fate = of.delivered.length === 0 ? `, which is ${fateOf(of)}` : "";
-      return `${at}sends ${laneName(of.to)} ${of.kind}${ballot}${slotsText(of.slots)}${fate}`;
+      return `${at}sends to ${laneName(of.to)}: ${of.kind}${ballot}${slotsText(of.slots)}${fate}`;
     }
     case "arrive": {
       const again = point.copy > 0 ? " again" : "";
-      return `${at}gets${again} from ${laneName(of.from)} ${of.kind}${ballot}${slotsText(of.slots)}`;
+      return `${at}receives${again} from ${laneName(of.from)}: ${of.kind}${ballot}${slotsText(of.slots)}`;
     }
     case "happen": return at + of.text;
-    case "call": return `${at}asks${onKeyText(of)}: ${of.text}`;
-    default: return `${at}hears${onKeyText(of)}: ${of.text}`;
+    case "call": return `${at}invokes${onKeyText(of)}: ${of.text}`;
+    default: return `${at}completes${onKeyText(of)}: ${of.text}`;
   }
 }
 

@@ -14,6 +14,11 @@ let cursor = null;
 // So many events stand on each pixel of what is seen: where they are many, each is drawn more faintly.
 let crowd = 0;
 
+// Arrows are labelled when at most this many are visible per pixel of width.
+const LABELLED_ARROWS_PER_PIXEL = 0.07;
+// The labels drawn so far in this frame, as [left, right, y].
+let labelBoxes = [];
+
 function crowdOf(width) {
   const seen = view.axis === "order" ? view.to - view.from
     : firstWhere(wanted, (point) => point.time > view.to)
@@ -23,7 +28,7 @@ function crowdOf(width) {
 
 // What is drawn of a message, an operation or a happening, when something is pointed at.
 function shadeOf(of, number, lane, focus) {
-  if (!focus) return { alpha: 1, colour: null, bold: false };
+  if (!focus) return { alpha: 1, colour: null, bold: decisive.has(of) };
   if (focus.chain.has(of)) return { alpha: 1, colour: null, bold: true };
   if (number <= focus.cones.upTo(lane)) return { alpha: 0.85, colour: colours.past, bold: false };
   if (number >= focus.cones.since(lane)) return { alpha: 0.85, colour: colours.future, bold: false };
@@ -40,12 +45,19 @@ function drawDiagram() {
   pen.clip();
   drawAxis(pen, width, height);
   drawFaults(pen, width, height, x);
+  labelBoxes = [];
   drawLanes(pen, width, x);
   crowd = crowdOf(width);
   const focus = hovered ? { chain: chainOf(hovered), cones: conesOf(hovered) } : null;
+  const eventLabels = [];
   const drawn = drawOperationBars(pen, x, focus) + drawMessages(pen, width, x, focus)
-    + drawHappenings(pen, width, x, focus);
+    + drawHappenings(pen, width, x, focus, eventLabels);
   drawMarks(pen, height, x);
+  diagram.dataset.labels = JSON.stringify(drawArrowLabels(pen, width, x));
+  for (const { text, at, y, colour } of eventLabels) {
+    pen.fillStyle = colour;
+    placeLabel(pen, width, text, () => [[at + 5, y - 10], [at + 5, y + 11]]);
+  }
   pen.restore();
   pen.fillStyle = colours.ink;
   page.lanes.forEach((lane, at) => {
@@ -117,23 +129,24 @@ function drawLanes(pen, width, x) {
     pen.globalAlpha = 1;
     pen.fillStyle = colours.faint;
     const label = plain(span.sort === "leads" || span.sort === "campaigns"
-      ? `${span.sort} at ${span.name}` : span.name || "paused");
+      ? `${span.sort === "leads" ? "leader" : "candidate"} at ballot ${span.name}` : span.name || "paused");
     const left = Math.max(from + 4, labelled[span.lanes[0]]);
     if (to - left < pen.measureText(label).width + 4) continue;
     pen.fillText(label, left, y + 11);
+    labelBoxes.push([left, left + pen.measureText(label).width, y + 11]);
     labelled[span.lanes[0]] = left + pen.measureText(label).width + 8;
   }
 }
 
 function drawOperationBars(pen, x, focus) {
   let drawn = 0;
-  for (const one of operations) {
+  for (const one of [...operations.filter((other) => other !== stuck), stuck]) {
     if (!wantedOf.has(one)) continue;
     const [from, to] = [x(one.call), x(one.ret || page.end)];
     if (to < LEFT || from > diagram.clientWidth) continue;
     const shade = shadeOf(one, one.call[0], one.lane, focus);
     pen.globalAlpha = shade.alpha;
-    pen.fillStyle = one === stuck ? colours.bad : one.ret ? colours.done : colours.unknown;
+    pen.fillStyle = one === stuck ? colours.bad : one.fate === "unknown" ? colours.unknown : colours.done;
     pen.fillRect(from, laneY(one.lane) - 6, Math.max(2, to - from), 12);
     drawn += 1;
   }
@@ -170,7 +183,7 @@ function drawMessage(pen, x, message, alpha, colour, wide) {
   if (message.sent && message.delivered.length === 0) {
     // An undelivered message is a stub, with a cross at its end if it was lost.
     const [at, end] = [x(message.sent), y + (to - y) * 0.3];
-    stroke(pen, at, y, at + 12, end);
+    arrowStroke(pen, message.kind, at, y, at + 12, end);
     if (!inFlight.has(message.sent[0])) {
       stroke(pen, at + 9, end - 3, at + 15, end + 3);
       stroke(pen, at + 9, end + 3, at + 15, end - 3);
@@ -178,8 +191,8 @@ function drawMessage(pen, x, message, alpha, colour, wide) {
   }
   for (const at of message.delivered) {
     const end = x(at);
-    if (message.sent) stroke(pen, x(message.sent), y, end, to);
-    else stroke(pen, end - 10, to + (y - to) * 0.3, end, to);
+    if (message.sent) arrowStroke(pen, message.kind, x(message.sent), y, end, to);
+    else arrowStroke(pen, message.kind, end - 10, to + (y - to) * 0.3, end, to);
     pen.beginPath();
     pen.arc(end, to, wide > 1 ? 3.5 : 2.2, 0, 7);
     pen.fill();
@@ -193,7 +206,89 @@ function stroke(pen, fromX, fromY, toX, toY) {
   pen.stroke();
 }
 
-function drawHappenings(pen, width, x, focus) {
+function arrowStroke(pen, kind, ...ends) {
+  pen.setLineDash(markOf.get(kind).dash);
+  stroke(pen, ...ends);
+  pen.setLineDash([]);
+}
+
+// The outlines of event markers, as corners within a square from -1 to 1.
+const SHAPES = [
+  [[-1, 0], [0, -1.2], [1, 0], [0, 1.2]],
+  [[-0.8, -0.8], [0.8, -0.8], [0.8, 0.8], [-0.8, 0.8]],
+  [[-1.1, 0.9], [0, -1.1], [1.1, 0.9]],
+  [[-1.1, -0.9], [0, 1.1], [1.1, -0.9]],
+  [[-1, -1], [1, -1], [-1, 1], [1, 1]],
+  [[-0.9, -1.1], [1.1, 0], [-0.9, 1.1]],
+  [[0, -1.4], [0.35, -0.35], [1.4, 0], [0.35, 0.35], [0, 1.4], [-0.35, 0.35], [-1.4, 0], [-0.35, -0.35]],
+  [[0.9, -1.1], [-1.1, 0], [0.9, 1.1]],
+];
+
+function drawEventMarker(pen, kind, x, y, size) {
+  pen.beginPath();
+  for (const [dx, dy] of SHAPES[markOf.get(kind).shape % SHAPES.length]) pen.lineTo(x + dx * size, y + dy * size);
+  pen.fill();
+}
+
+// Draws each legend entry as it appears in the diagram: an arrow, a bar or a marker.
+function drawLegend() {
+  for (const canvas of byId("kinds").querySelectorAll("canvas")) {
+    const { kind } = canvas.closest("button").dataset;
+    const { pen, width } = prepared(canvas, 13);
+    pen.fillStyle = kind === "operation" ? colours.done : colours.hues[hue(kind)];
+    pen.strokeStyle = pen.fillStyle;
+    pen.lineWidth = 2;
+    if (kind === "operation") pen.fillRect(0, 1, width, 11);
+    else if (canvas.parentElement.className === "wide") arrowStroke(pen, kind, 0, 7, width, 7);
+    else drawEventMarker(pen, kind, width / 2, 6.5, 4.5);
+  }
+}
+
+// Draws a label at the first of `places` ([left, y]) where it is visible and overlaps no other.
+function placeLabel(pen, width, text, places) {
+  const wide = pen.measureText(text).width;
+  const place = places(wide).find(([left, y]) => left >= LEFT && left + wide <= width - RIGHT
+    && labelBoxes.every((box) => left > box[1] + 4 || left + wide < box[0] - 4 || Math.abs(y - box[2]) > 11));
+  if (!place) return false;
+  labelBoxes.push([place[0], place[0] + wide, place[1]]);
+  pen.save();
+  Object.assign(pen, { strokeStyle: colours.paper, lineWidth: 3, lineJoin: "round" });
+  pen.strokeText(text, ...place);
+  pen.fillText(text, ...place);
+  pen.restore();
+  return true;
+}
+
+// Labels arrows with their type, ballot and slots at close zoom, and returns the labels. The
+// decisive exchange gets space first; heartbeats and client messages get it last.
+function drawArrowLabels(pen, width, x) {
+  const arrows = messages.filter((message) => message.sent && wantedOf.has(message)).map((message) => {
+    const [x1, y1, y2] = [x(message.sent), laneY(message.from), laneY(message.to)];
+    const isStub = message.delivered.length === 0;
+    return { message, x1, y1, x2: isStub ? x1 + 12 : x(message.delivered[0]), y2: isStub ? y1 + (y2 - y1) * 0.3 : y2 };
+  }).filter(({ x1, x2 }) => x2 >= LEFT && x1 <= width);
+  const isClose = arrows.length <= width * LABELLED_ARROWS_PER_PIXEL;
+  const rank = ({ message }) => (decisive.has(message) ? 0 : quiet(message.kind) ? 2 : 1);
+  const labels = [];
+  for (const arrow of arrows.sort((a, b) => rank(a) - rank(b))) {
+    const { message, x1, y1, x2, y2 } = arrow;
+    if (!isClose && (rank(arrow) > 0 || x2 - x1 < 8 || view.to - view.from > 1000 * MILLIS)) continue;
+    const isStub = message.delivered.length === 0;
+    const lost = isStub && !inFlight.has(message.sent[0]) ? ` to ${laneName(message.to)}, lost` : "";
+    const text = plain(`${message.kind}${message.ballot ? " " + message.ballot : ""}${slotsText(message.slots)}${lost}`);
+    pen.font = `${rank(arrow) === 0 ? "bold " : ""}11px system-ui, sans-serif`;
+    pen.fillStyle = colours.hues[hue(message.kind)];
+    const places = (wide) => (isStub ? [1] : [0.33, 0.67, 0.5]).flatMap((share) => {
+      const [at, y] = [x1 + (x2 - x1) * share, y1 + (y2 - y1) * share];
+      return isStub || Math.abs(y2 - y1) > x2 - x1 ? [[at + 6, y], [at - wide - 6, y]] : [[at - wide / 2, y]];
+    });
+    if (placeLabel(pen, width, text, places)) labels.push(text);
+  }
+  pen.font = "11px system-ui, sans-serif";
+  return labels;
+}
+
+function drawHappenings(pen, width, x, focus, eventLabels) {
   let drawn = 0;
   const [first, last] = view.axis === "time"
     ? [firstWhere(wanted, (point) => point.time >= view.from), firstWhere(wanted, (point) => point.time > view.to)]
@@ -205,14 +300,8 @@ function drawHappenings(pen, width, x, focus) {
     const [at, y] = [xOf(positionOf(point), width), laneY(point.lane)];
     pen.globalAlpha = shade.alpha * Math.min(1, 1.5 / crowd);
     pen.fillStyle = shade.colour || colours.hues[hue(point.of.kind)];
-    const size = crowd > 1.5 ? 2 : 4;
-    pen.beginPath();
-    pen.moveTo(at - size, y);
-    pen.lineTo(at, y - size - 1);
-    pen.lineTo(at + size, y);
-    pen.lineTo(at, y + size + 1);
-    pen.fill();
-    if (roomy) pen.fillText(point.of.kind, at + 3, y - 10);
+    drawEventMarker(pen, point.of.kind, at, y, crowd > 1.5 ? 2 : 4.5);
+    if (roomy) eventLabels.push({ text: plain(point.of.kind), at, y, colour: pen.fillStyle });
     drawn += 1;
   }
   pen.globalAlpha = 1;

@@ -37,12 +37,13 @@ function toViolation() {
   const place = firstWhere(wanted, (point) => point.number > page.violation[0]) - 1;
   const point = wanted[Math.max(0, place)];
   if (!point) {
-    tell("nothing that is wanted lies before the violation: take filters off");
+    tell("the filters hide every event: clear them to see the violation");
     return;
   }
   select(point);
-  lookAt(point, 70);
-  tell(`the violation, ${whenOf(...page.violation)}: ${textOf(point)}`);
+  if (isFiltered()) lookAt(point, 70);
+  else lookAtExchange();
+  tell(`${diagnosis.stall ? "the last progress" : "the violation"}, ${whenOf(...page.violation)}: ${textOf(point)}`);
 }
 
 function filtered() {
@@ -100,7 +101,7 @@ function fillFilters() {
   const note = (text) => element("span", { className: "note" }, text);
   const buttons = (kinds) => kinds.map((kind) => {
     const button = element("button", { type: "button", className: "kind" },
-      element("i", { className: `hue-${hue(kind)}` }), said(kind));
+      element("i", { className: isMessage.has(kind) ? "wide" : "" }, element("canvas", {})), said(kind));
     button.dataset.kind = kind;
     button.addEventListener("click", () => {
       if (!filter.kinds.delete(kind)) filter.kinds.add(kind);
@@ -111,7 +112,7 @@ function fillFilters() {
   const isMessage = new Set(messages.map((message) => message.kind));
   byId("kinds").append(
     note(hasReplicas ? "Messages" : ""), ...buttons(kindsSeen.filter((kind) => isMessage.has(kind))),
-    note("All else"), ...buttons(kindsSeen.filter((kind) => !isMessage.has(kind))));
+    note("Events"), ...buttons(kindsSeen.filter((kind) => !isMessage.has(kind))));
   byId("kinds").hidden = kindsSeen.length < 2;
 }
 
@@ -235,12 +236,13 @@ function copyCommand() {
   const code = byId("reproduce").querySelector("code");
   getSelection().selectAllChildren(code);
   if (!navigator.clipboard) return;
-  navigator.clipboard.writeText(page.reproduce).then(() => tell("copied"), () => tell("marked: copy it"));
+  navigator.clipboard.writeText(page.reproduce).then(() => tell("copied"), () => tell("the command is selected: copy it with the keyboard"));
 }
 
-drawings.push(drawStrip, drawDiagram, drawHistory, drawBakeIn);
+drawings.push(drawLegend, drawStrip, drawDiagram, drawHistory, drawBakeIn);
 readColours();
 fillHead();
+fillDiagnosis();
 fillNotes();
 fillWhy();
 fillWaits();

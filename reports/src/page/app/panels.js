@@ -17,8 +17,24 @@ function fillHead() {
   const reproduce = byId("reproduce");
   reproduce.hidden = !page.reproduce;
   reproduce.querySelector("code").textContent = plain(page.reproduce || "");
-  byId("figures").append(...page.figures.map(([name, value]) => element("div", {},
+  byId("figures").append(...page.figures.filter((figure) => !isDiagnosis(figure)).map(([name, value]) => element("div", {},
     element("dt", {}, said(name)), element("dd", {}, said(value)))));
+}
+
+// Where progress stopped, and the illegal transition.
+function fillDiagnosis() {
+  if (diagnosis.stall) {
+    byId("stall").hidden = false;
+    byId("stall").append(element("strong", {}, `Progress stopped at ${whenOf(...page.violation)}`), ": ",
+      said(diagnosis.stall), `. The check failed at ${seconds(page.end[1])} s.`);
+    byId("violation").textContent = "Last progress";
+    byId("violation").title = "Jump to where progress stopped (v)";
+  }
+  if (!diagnosis.state) return;
+  byId("transition").hidden = false;
+  for (const part of ["state", "observed", "allowed"]) {
+    byId("transition-" + part).append(...diagnosis[part].split("\n").flatMap((line) => [said(line), "\n"]));
+  }
 }
 
 function fillNotes() {
@@ -26,16 +42,18 @@ function fillNotes() {
   byId("whole").hidden = !hasReplicas;
   byId("spacetime").hidden = !hasReplicas;
   byId("at-cursor").querySelector("label").hidden = !hasReplicas;
-  const left = page.spans_left_out > 0 ? ` ${page.spans_left_out} shorter or farther ones are left out.` : "";
-  byId("whole-note").textContent = "Bars: who leads, at which ballot; thin: who campaigns; grey: who is down or "
-    + `paused. Shaded: faults. Framed: what is drawn below.${left}`;
-  byId("window-note").textContent = before + behind === 0 ? "Every event of the run is here."
-    : `Here are the events from ${seconds(from[1])} s to ${seconds(to[1])} s. Left out are `
-      + `${before.toLocaleString("en")} before and ${behind.toLocaleString("en")} behind them.`;
+  const left = page.spans_left_out > 0 ? ` ${page.spans_left_out} intervals far from the violation are omitted.` : "";
+  byId("whole-note").textContent = "Thick bars: leaders and their ballots. Thin: candidates. Grey: down or "
+    + `paused. Shaded: faults. Frame: the events in this report.${left}`;
+  byId("window-note").textContent = (decisive.size > 0 ? "Bold: the decisive exchange. " : "")
+    + "Zoom in to label the arrows. " + (before + behind === 0 ? "The report has every event of the run."
+    : `The report has the events from ${seconds(from[1])} s to ${seconds(to[1])} s. Omitted: `
+      + `${before.toLocaleString("en")} earlier and ${behind.toLocaleString("en")} later events.`);
   const missing = page.operations_left_out;
   byId("clients-note").textContent = (missing > 0
-    ? `${missing.toLocaleString("en")} operations farther away are left out. ` : "")
-    + "Grey: never answered. Red: cannot be placed. The line joins the order that came nearest.";
+    ? `${missing.toLocaleString("en")} more distant operations are omitted. ` : "")
+    + "Grey: outcome unknown."
+    + (explanation ? " Red: cannot be linearized. Solid line: the longest valid order. Dashed: the illegal step." : "");
   byId("clients").hidden = operations.length === 0;
 }
 
@@ -44,11 +62,11 @@ function fillWhy() {
   byId("why").hidden = false;
   byId("why-text").append(...explanation.text.split("\n").flatMap((line) => [plain(line), "\n"]));
   const known = explanation.order.length;
-  byId("order-summary").textContent = `The longest order without it: ${known + explanation.order_left_out} `
-    + `operations${explanation.order_left_out > 0 ? `, the last ${known} of them` : ""}`;
+  byId("order-summary").textContent = `Longest valid order without that operation: ${known + explanation.order_left_out} `
+    + `operations${explanation.order_left_out > 0 ? `, of which the last ${known} are listed` : ""}`;
   byId("order").append(...explanation.order.map((id, at) => {
     const one = operationById.get(id);
-    const text = one ? `${laneName(one.lane)}${onKeyText(one)}: ${one.text}` : `operation ${id}, not on this page`;
+    const text = one ? `${laneName(one.lane)}${onKeyText(one)}: ${one.text}` : `operation ${id}, omitted from this report`;
     const item = element("li", {}, `${explanation.order_left_out + at + 1}. `, said(text));
     if (one) item.addEventListener("click", () => go(pointOfOperation(one)));
     return item;
@@ -60,7 +78,7 @@ const pointOfOperation = (one) => points.find((point) => point.of === one);
 function fillWaits() {
   byId("waiting").hidden = page.waits.length === 0;
   const millis = (micros) => (micros / 1000).toFixed(1) + " ms";
-  const head = ["", "count", "half", "99 %", "99.9 %", "longest"];
+  const head = ["", "count", "p50", "p99", "p99.9", "max"];
   byId("waits").append(
     element("tr", {}, ...head.map((text) => element("th", {}, text))),
     ...page.waits.map(([name, it]) => element("tr", {},
@@ -125,13 +143,13 @@ function fillReplicas() {
   }).filter((line) => line !== null);
   const table = element("table", { className: "mono" }, ...lines);
   byId("replicas").replaceChildren(
-    lines.length > 0 ? table : hasReplicas ? "No replica has changed since the cursor was elsewhere." : "");
+    lines.length > 0 ? table : hasReplicas ? "No replica state differs from the previous selection." : "");
 }
 
 function fillDetail(point) {
   const box = byId("detail");
   if (!point) {
-    box.replaceChildren("Point at something, or walk with the arrow keys.");
+    box.replaceChildren("Point at an event, or step through events with the arrow keys.");
     return;
   }
   const lines = [element("div", {}, element("strong", {}, said(textOf(point))))];
@@ -145,14 +163,14 @@ function fillDetail(point) {
   } else if (of.call) {
     more += `, process ${of.process}, from ${whenOf(...of.call)} to ${of.ret ? whenOf(...of.ret) : "never"}`;
     if (of.slot !== undefined) more += `, slot ${of.slot}`;
-    if (of === stuck) more += ": it cannot be placed";
+    if (of === stuck) more += ": cannot be linearized";
   }
   lines.push(element("div", { className: "note" }, said(more)));
   const chain = hasReplicas ? [...chainOf(point)].slice(1, 6) : [];
   if (chain.length > 0) {
     const words = chain.map((it) => (it.from === undefined ? it.text
       : `${laneName(it.from)}→${laneName(it.to)} ${it.kind}${slotsText(it.slots)}`));
-    lines.push(element("div", { className: "note" }, "led to by: ", said(words.join(" ← "))));
+    lines.push(element("div", { className: "note" }, "caused by: ", said(words.join(" ← "))));
   }
   box.replaceChildren(...lines);
 }
@@ -171,10 +189,10 @@ function fillEvents() {
 }
 
 const HELP = [
-  ["v", "to the violation"], ["0", "all of the window"], ["+ -", "closer, wider; so does the wheel"],
-  ["← →", "the event before, the next one; with Shift ten"], ["a d", "to the left, to the right"],
-  ["Home End", "the first, the last event"], ["/", "ask for a slot"], ["Escape", "all filters off"],
-  ["o", "across by time, or by the order of events"], ["t", "dark or light"], ["?", "this list"],
+  ["v", "jump to the violation"], ["0", "show all included events"], ["+ -", "zoom in, zoom out (or use the wheel)"],
+  ["← →", "previous event, next event (with Shift: ten events)"], ["a d", "pan left, pan right"],
+  ["Home End", "first event, last event"], ["/", "filter by slot"], ["Escape", "clear all filters"],
+  ["o", "switch the axis between time and event order"], ["t", "switch the theme"], ["?", "show this list"],
 ];
 
 function fillHelp() {

@@ -27,8 +27,8 @@ function faultRows(width) {
 function spanLabel(span) {
   const who = span.lanes.map(laneName).join(" ");
   switch (span.sort) {
-    case "leads": return `${who} leads at ${span.name}`;
-    case "campaigns": return `${who} campaigns at ${span.name}`;
+    case "leads": return `${who} is leader at ballot ${span.name}`;
+    case "campaigns": return `${who} is candidate at ballot ${span.name}`;
     case "fault": return `${span.name} ${who}`.trim();
     case "down": return `${who} ${span.name}`;
     default: return `${who} is paused`;
@@ -135,7 +135,7 @@ const stripTime = (event) => {
 strip.addEventListener("mousemove", (event) => {
   const time = stripTime(event);
   const here = page.spans.filter((span) => span.from[1] <= time && time <= span.to[1]);
-  tell(`${seconds(Math.max(0, time))} s: ${here.map(spanLabel).join(", ") || "nothing lasts here"}`);
+  tell(`${seconds(Math.max(0, time))} s: ${here.map(spanLabel).join(", ") || "no leader, downtime or fault"}`);
 });
 
 // The event that is nearest to a place of the strip; the page has none outside its window.
@@ -148,6 +148,6 @@ strip.addEventListener("click", (event) => {
   select(point);
   lookAt(point, 80);
   if (time < from || time > to) {
-    tell(`message by message the page has ${seconds(from)} s to ${seconds(to)} s of this run`);
+    tell(`this report has individual events only from ${seconds(from)} s to ${seconds(to)} s`);
   }
 });

@@ -68,6 +68,13 @@ function lookAt(point, events) {
   look(Math.min(from - room, here - wide * 0.75), Math.max(to + room, here + wide * 0.25));
 }
 
+// Centres the decisive exchange, with a margin on both sides.
+function lookAtExchange() {
+  const [from, to] = [position(...exchange.from), position(...exchange.to)];
+  const half = Math.max((to - from) * 0.8, view.axis === "time" ? MILLIS / 10 : 12);
+  look((from + to) / 2 - half, (from + to) / 2 + half);
+}
+
 // Moves only as far as is needed for a point to be seen.
 function reveal(point) {
   const at = positionOf(point);

@@ -1,14 +1,14 @@
-//! Operations and explanations as a page shows them.
+//! Converts operations and counterexamples into the types of the HTML report.
 
 use synod_linearizability::checker::answer::{self, text};
 use synod_linearizability::history::recorded::{History, Outcome, Recorded};
 use synod_linearizability::history::values::ABSENT;
 use synod_reports::page::model::{Explanation, Fate};
 
-/// Of a longest order, the last so many are shown.
+/// The maximum number of operations shown from the end of a partial linearization.
 const ORDER_MAX: usize = 2_000;
 
-/// The explanation.
+/// Converts the linearizability checker's counterexample.
 #[must_use]
 pub fn explanation(history: &History, why: &answer::Explanation) -> Explanation {
     let left_out = why.linearized.len().saturating_sub(ORDER_MAX);
@@ -22,7 +22,7 @@ pub fn explanation(history: &History, why: &answer::Explanation) -> Explanation 
     }
 }
 
-/// The name of an operation's key; none where there is one register.
+/// Returns the name of an operation's key, or `None` if the history has a single register.
 #[must_use]
 pub fn key(history: &History, operation: &Recorded) -> Option<String> {
     let key = history.keys[operation.key as usize];
@@ -30,7 +30,7 @@ pub fn key(history: &History, operation: &Recorded) -> Option<String> {
     (key != ABSENT).then(|| String::from_utf8_lossy(bytes).into_owned())
 }
 
-/// How an operation ended. A swap that found another value was answered.
+/// Returns an operation's outcome. A compare-and-set that found another value is [`Fate::Ok`].
 #[must_use]
 pub const fn fate(operation: &Recorded) -> Fate {
     match operation.outcome {

@@ -1,5 +1,5 @@
-//! The page of a history that somebody recorded: no replicas and no messages, but the same picture of
-//! clients, and why no order explains what they saw.
+//! Builds the HTML report of a recorded history. It has client operations and a counterexample,
+//! but no replicas or messages.
 
 use std::collections::BTreeSet;
 
@@ -7,14 +7,14 @@ use synod_linearizability::checker::answer::{self, text};
 use synod_linearizability::history::recorded::{History, NEVER};
 use synod_reports::page::model::{At, Lane, Operation, Page, Sort, Window};
 
-use crate::page::explained;
+use crate::page::{explained, transition};
 
-/// A page has so many rows of processes at most.
+/// The maximum number of processes shown.
 const LANES_MAX: usize = 400;
-/// And so many operations: those round the one that cannot be placed.
+/// The maximum number of operations shown.
 const OPERATIONS_MAX: usize = 12_000;
 
-/// The page; `why` is there when the history is not linearizable.
+/// Builds the report of `history`. `why` is the counterexample if it is not linearizable.
 #[must_use]
 pub fn of_history(
     title: &str,
@@ -42,14 +42,14 @@ pub fn of_history(
         .max()
         .unwrap_or_default();
     let left_out = history.operations.len() - operations.len();
-    Page {
+    let mut page = Page {
         title: title.to_owned(),
         verdict: verdict.to_owned(),
         failed: why.is_some(),
         check: why.map(|_| "linearizability".to_owned()),
         message: why.map(|why| {
             let line = text::line(history, why.operation);
-            format!("no order explains what its clients saw: {line} cannot be placed")
+            format!("the history is not linearizable: no valid order includes {line}")
         }),
         figures: [
             ("operations", history.operations.len()),
@@ -75,11 +75,15 @@ pub fn of_history(
         operations,
         explanation: why.map(|why| explained::explanation(history, why)),
         ..Page::default()
+    };
+    if let Some(why) = why {
+        transition::add_to(&mut page, history, why);
     }
+    page
 }
 
-/// The numbers of the operations that are shown, in the order of their calls: those that the
-/// explanation is about, and the nearest to its end of the others.
+/// Returns the indices of the operations to show, in call order: those in the counterexample, and
+/// then those nearest to the failing operation.
 fn near(history: &History, why: Option<&answer::Explanation>) -> Vec<u32> {
     let all = 0..u32::try_from(history.operations.len()).unwrap_or(u32::MAX);
     let mut chosen: BTreeSet<u32> = BTreeSet::new();
@@ -102,17 +106,17 @@ fn near(history: &History, why: Option<&answer::Explanation>) -> Vec<u32> {
     chosen
 }
 
-/// Who takes part, the lowest names first.
+/// Returns the processes of the `chosen` operations, ordered by their number in the input.
 fn processes(history: &History, chosen: &[u32]) -> Vec<u32> {
     let of = |number: &u32| history.operations[*number as usize].process;
     let distinct: BTreeSet<u32> = chosen.iter().map(of).collect();
     let mut processes: Vec<u32> = distinct.into_iter().collect();
-    processes.sort_by_key(|process| called(history, *process));
+    processes.sort_by_key(|process| process_number(history, *process));
     processes.truncate(LANES_MAX);
     processes
 }
 
-fn called(history: &History, process: u32) -> i64 {
+fn process_number(history: &History, process: u32) -> i64 {
     let known = history.processes.get(process as usize);
     known.copied().unwrap_or_default()
 }
@@ -122,7 +126,7 @@ fn operation(history: &History, number: u32, lane: u16) -> Operation {
     Operation {
         id: number,
         lane,
-        process: called(history, recorded.process),
+        process: process_number(history, recorded.process),
         key: explained::key(history, recorded),
         text: text::action(history, recorded),
         call: at(recorded.call),
@@ -132,7 +136,7 @@ fn operation(history: &History, number: u32, lane: u16) -> Operation {
     }
 }
 
-/// A history has one clock, whatever it counts.
+/// Converts a timestamp of a history, which serves as both event number and time.
 const fn at(time: u64) -> At {
     At { number: time, time }
 }
@@ -155,14 +159,14 @@ mod tests {
 {"process": 1, "type": "ok", "f": "read", "value": "2"}"#;
 
     #[test]
-    fn a_stale_read_is_where_the_page_opens() {
+    fn report_opens_at_the_stale_read() {
         let history = read(STALE.as_bytes(), Format::Synod, Model::Register).expect("a history");
         let why = explain(&history, 0, Budget::default()).expect("an explanation");
         let page = of_history("stale", "not-linearizable", &history, Some(&why));
         let read = &page.operations[2];
         assert_eq!((read.text.as_str(), read.process), ("read → nil", 3));
         assert_eq!(page.violation, read.ret);
-        let why = page.explanation.expect("there is one");
+        let why = page.explanation.expect("the page has a counterexample");
         assert_eq!((why.operation, &why.order[..]), (2, &[0, 1][..]));
         assert!(
             why.text.contains("cannot be placed: process 3"),
@@ -170,12 +174,12 @@ mod tests {
             why.text
         );
         assert_eq!(page.operations[1].fate, Fate::Unknown);
-        assert_eq!(page.operations[1].ret, None, "nobody knows");
+        assert_eq!(page.operations[1].ret, None, "the outcome is unknown");
         assert_eq!(page.lanes.len(), 3);
     }
 
     #[test]
-    fn a_long_history_is_shown_round_its_end() {
+    fn long_history_keeps_the_operations_near_the_violation() {
         let mut lines = String::new();
         for number in 0..20_000 {
             lines.push_str(&format!(

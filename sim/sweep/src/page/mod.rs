@@ -1,9 +1,11 @@
-//! What a page shows, made of what a run's recorders kept, or of somebody's history.
+//! Builds the data of an HTML report from a recorded run or from a history file.
 
 pub mod explained;
 pub mod history;
 pub mod rows;
 pub mod run;
 pub mod spans;
+mod stall;
 #[cfg(test)]
 mod tests;
+mod transition;

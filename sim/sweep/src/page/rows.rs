@@ -1,4 +1,4 @@
-//! Messages and happenings of a page, out of the rows of a recorder.
+//! Converts the rows of a space-time recording into the HTML report's messages and events.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -11,7 +11,7 @@ use synod_check::trace::shown::Shown;
 use synod_check::trace::spacetime::{Row, What};
 use synod_reports::page::model::{At, Change, Happening, Message};
 
-/// A stamp as a page has it.
+/// Converts an event's stamp into the report's type.
 #[must_use]
 pub const fn at(stamp: Stamp) -> At {
     At {
@@ -20,16 +20,16 @@ pub const fn at(stamp: Stamp) -> At {
     }
 }
 
-/// Numbers names in the order in which they come.
+/// Interns names, numbering them in order of first use.
 #[derive(Default)]
 pub struct Names {
-    /// The names.
+    /// The names, indexed by number.
     pub all: Vec<String>,
     numbers: BTreeMap<String, u16>,
 }
 
 impl Names {
-    /// The number of a name; the last one for all that are too many.
+    /// Returns the number of `name`. All names beyond the 65,536th share `u16::MAX`.
     pub fn number(&mut self, name: &str) -> u16 {
         if let Some(number) = self.numbers.get(name) {
             return *number;
@@ -43,26 +43,26 @@ impl Names {
     }
 }
 
-/// Collects what a page has of each event.
+/// Collects the report's messages and events from recorded rows.
 pub struct Rows<'a> {
-    /// In which lane somebody stands.
+    /// Maps a replica or client to its lane.
     pub lane_of: &'a dyn Fn(Endpoint) -> u16,
-    /// Names of kinds.
+    /// The names of message types and event kinds.
     pub kinds: Names,
-    /// Names of ballots.
+    /// The formatted ballots.
     pub ballots: Names,
-    /// Messages, in the order of their first sight.
+    /// The messages, ordered by their first collected event.
     pub messages: Vec<Message>,
-    /// All else.
+    /// The replica events and faults.
     pub happenings: Vec<Happening>,
-    /// What the replicas are.
+    /// The replica states after the last collected row.
     pub portraits: Portraits,
-    /// By the number of its sending, where a message is.
+    /// The index in `messages` for each send event number.
     sent: BTreeMap<u64, usize>,
 }
 
 impl<'a> Rows<'a> {
-    /// Nothing yet; the replicas are these.
+    /// Creates an empty collector whose replicas start in the states `portraits`.
     #[must_use]
     pub fn new(lane_of: &'a dyn Fn(Endpoint) -> u16, portraits: Portraits) -> Self {
         Self {
@@ -76,7 +76,7 @@ impl<'a> Rows<'a> {
         }
     }
 
-    /// A row that the page shows.
+    /// Adds a row.
     pub fn on(&mut self, row: &Row) {
         match &row.what {
             What::Sent {
@@ -116,7 +116,7 @@ impl<'a> Rows<'a> {
                     ..Message::default()
                 });
             }
-            what => self.happens(row.stamp, what),
+            what => self.add_event(row.stamp, what),
         }
     }
 
@@ -135,8 +135,8 @@ impl<'a> Rows<'a> {
         true
     }
 
-    fn happens(&mut self, stamp: Stamp, what: &What) {
-        let Some((node, kind, slot, text)) = told(what) else {
+    fn add_event(&mut self, stamp: Stamp, what: &What) {
+        let Some((node, kind, slot, text)) = describe(what) else {
             return;
         };
         let before = node.map(|node| self.portraits.aspects(node));
@@ -159,7 +159,7 @@ impl<'a> Rows<'a> {
     }
 }
 
-/// All aspects as changes from nothing.
+/// Converts a replica's whole state into a list of changes.
 #[must_use]
 pub fn state(aspects: [String; 7]) -> Vec<Change> {
     (0..).zip(aspects).collect()
@@ -173,27 +173,29 @@ fn changes(before: &[String; 7], after: [String; 7]) -> Vec<Change> {
         .collect()
 }
 
-type Told = (Option<Node>, &'static str, Option<u64>, String);
+/// An event's replica, kind, slot and text.
+type Description = (Option<Node>, &'static str, Option<u64>, String);
 
-/// Whom it concerns, its kind, its slot and what it is in words; none for what is no happening.
-fn told(what: &What) -> Option<Told> {
+/// Describes a row in the words of the event log. Returns `None` for messages, operations and
+/// inferred roles.
+fn describe(what: &What) -> Option<Description> {
     let plain = |node: &Node, kind: &'static str| Some((Some(*node), kind, None, kind.to_owned()));
     match what {
         What::Boot(node, boot) => {
-            Some((Some(*node), "starts", None, format!("starts, boot {boot}")))
+            Some((Some(*node), "starts", None, format!("starts (boot {boot})")))
         }
-        What::Ready(node) => plain(node, "takes part"),
+        What::Ready(node) => plain(node, "is ready"),
         What::Killed(node) => plain(node, "is killed"),
         What::PowerLost(node) => plain(node, "loses power"),
         What::Halted(node, reason) => {
             Some((Some(*node), "halts", None, format!("halts: {reason}")))
         }
-        What::Noted(node, text) => Some((Some(*node), "notes", None, format!("notes: {text}"))),
+        What::Noted(node, text) => Some((Some(*node), "logs", None, format!("logs: {text}"))),
         What::Paused(node) => plain(node, "is paused"),
-        What::Resumed(node) => plain(node, "goes on"),
+        What::Resumed(node) => plain(node, "is resumed"),
         What::DiskFailed(node, what, error) => {
-            let text = format!("a {what} fails: {error:?}");
-            Some((Some(*node), "disk fails", None, text))
+            let text = format!("has a disk error: {what} fails: {error:?}");
+            Some((Some(*node), "disk error", None, text))
         }
         What::Fact(node, fact) => {
             let (kind, slot) = kind_of(fact);
@@ -205,7 +207,7 @@ fn told(what: &What) -> Option<Told> {
             Some((Some(*node), kind, None, text))
         }
         What::FaultBegins(detail) => Some((None, "fault", None, format!("{detail} begins"))),
-        What::FaultHappens(detail) => Some((None, "fault", None, format!("{detail} happens"))),
+        What::FaultHappens(detail) => Some((None, "fault", None, format!("{detail} is injected"))),
         What::FaultEnds(detail) => Some((None, "fault", None, format!("{detail} ends"))),
         What::Leads(..)
         | What::Campaigns(..)
@@ -217,23 +219,24 @@ fn told(what: &What) -> Option<Told> {
     }
 }
 
+/// Returns the legend entry and the slot of an instrumentation event.
 const fn kind_of(fact: &Fact) -> (&'static str, Option<u64>) {
     match *fact {
-        Fact::Recovered { .. } => ("comes back", None),
+        Fact::Recovered { .. } => ("recovers", None),
         Fact::Promised(_) => ("promises", None),
-        Fact::Voted { slot, .. } => ("votes", Some(slot)),
+        Fact::Voted { slot, .. } => ("accepts", Some(slot)),
         Fact::Campaigned(_) => ("campaigns", None),
-        Fact::Led(_) => ("leads", None),
-        Fact::SteppedDown(_) => ("leads no more", None),
-        Fact::Chosen { slot, .. } => ("knows chosen", Some(slot)),
-        Fact::Decided { below } => ("knows chosen", below.checked_sub(1)),
+        Fact::Led(_) => ("becomes leader", None),
+        Fact::SteppedDown(_) => ("steps down", None),
+        Fact::Chosen { slot, .. } => ("commits", Some(slot)),
+        Fact::Decided { below } => ("commits", below.checked_sub(1)),
         Fact::Applied { slot, .. } => ("applies", Some(slot)),
-        Fact::Installed { below, .. } => ("installs", below.checked_sub(1)),
-        Fact::FellBack => ("falls back", None),
-        Fact::Resumed => ("resumes a transfer", None),
-        Fact::FoundDamage(_) => ("finds damage", None),
-        Fact::Repairs { .. } => ("has a damaged log", None),
-        Fact::Repaired { .. } => ("is repaired", None),
+        Fact::Installed { below, .. } => ("installs snapshot", below.checked_sub(1)),
+        Fact::FellBack => ("uses older snapshot", None),
+        Fact::Resumed => ("resumes transfer", None),
+        Fact::FoundDamage(_) => ("finds corruption", None),
+        Fact::Repairs { .. } => ("starts log repair", None),
+        Fact::Repaired { .. } => ("finishes log repair", None),
         Fact::Executed { slot, .. } => ("executes", Some(slot)),
     }
 }

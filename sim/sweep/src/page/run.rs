@@ -1,8 +1,9 @@
-//! The page of a run.
+//! Builds the HTML report of a simulated run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use synod_adapter::ids::{Client, Endpoint, Node};
+use synod_check::checkers::jury::RECOVERY_TIME;
 use synod_check::trace::event::Stamp;
 use synod_check::trace::portrait::ASPECTS;
 use synod_check::trace::spacetime::{Row, Spacetime, What};
@@ -12,26 +13,27 @@ use synod_linearizability::checker::models::check_model;
 use synod_linearizability::history::input::{Format, Model, read};
 use synod_linearizability::history::recorded::{History, Recorded};
 use synod_reports::page::model::{At, Fate, Lane, Operation, Page, Sort, Window};
-use synod_reports::record::RunRecord;
+use synod_reports::record::{RunRecord, Verdict};
 use synod_reports::table::{duration, grouped};
 use synod_reports::waits::{Collected, Waits};
 
 use crate::build;
-use crate::page::explained;
 use crate::page::rows::{Rows, at, state};
 use crate::page::spans::spans;
+use crate::page::{explained, stall, transition};
 
-/// So many messages and happenings fit on a page.
+/// The number of messages and other events that fit into an HTML report.
 pub const ROWS: usize = 24_000;
-/// So many operations.
+/// The maximum number of operations shown.
 const OPERATIONS_MAX: usize = 4_000;
-/// A search for an explanation takes so much at most: it is for the page alone.
+/// The budget of the counterexample search. Exhausting it does not affect the verdict.
 const BUDGET: Budget = Budget {
     steps: 20_000_000,
     bytes: 128 << 20,
 };
 
-/// The page of a run of which these rows were seen, with so many of them at most.
+/// Builds the report of a run from its record, its history as JSON lines, and its recorded rows.
+/// The report has at most `rows_max` messages and other events.
 #[must_use]
 pub fn of_run(
     record: &RunRecord,
@@ -64,32 +66,45 @@ pub fn of_run(
         waits: waits(record, history.as_ref(), &operations),
         ..Page::default()
     };
+    if record.verdict == Verdict::Liveness && stuck.is_none() {
+        let stall = if record.check.as_deref() == Some(RECOVERY_TIME) {
+            stall::slowest_write(&operations)
+        } else {
+            stall::find(seen.rows(), &operations, message, end)
+        };
+        if let Some(stall) = stall {
+            page.set_stall(stall.at, stall.description);
+        }
+    }
     let clients: BTreeSet<Client> = seen.rows().filter_map(client_of).collect();
     let clients: Vec<Client> = clients.into_iter().collect();
     page.lanes = lanes(seen.replicas(), &clients);
-    draw(&mut page, seen, &clients, rows_max);
-    choose(&mut page, operations, seen, &clients);
+    add_window(&mut page, seen, &clients, rows_max);
+    add_operations(&mut page, operations, seen, &clients);
     if let (Some(history), Some(why)) = (&history, &why) {
         page.explanation = Some(explained::explanation(history, why));
-        own(&mut page, history, why);
+        transition::add_to(&mut page, history, why);
+        note_non_linearizable(&mut page, history, why);
     }
     page
 }
 
-/// The history that a run left.
+/// Parses the history that a run recorded. Returns `None` if it is malformed.
 #[must_use]
 pub fn read_back(lines: &str) -> Option<History> {
     read(lines.as_bytes(), Format::Synod, Model::KeyValue).ok()
 }
 
-/// Why no order explains what clients saw in a run that failed with this message; none when one does.
+/// Returns the counterexample for a run that failed with `message`. Returns `None` if the history
+/// is linearizable or the search runs out of budget.
 #[must_use]
 pub fn why(message: &str, history: &History) -> Option<Explanation> {
     let named = key_in(message, history).and_then(|key| explain_on(history, key, BUDGET));
     named.or_else(|| check_model(history, Model::KeyValue, BUDGET).1)
 }
 
-/// The key that a message names, if it does: others may be broken as well.
+/// Returns the key that `message` names. Other keys may be non-linearizable too, so the report must
+/// explain this one.
 fn key_in(message: &str, history: &History) -> Option<u32> {
     let is_named = |operation: &&Recorded| {
         explained::key(history, operation)
@@ -136,8 +151,8 @@ fn lane_of(replicas: u8, clients: &[Client], end: Endpoint) -> u16 {
     u16::try_from(place).unwrap_or(u16::MAX)
 }
 
-/// Messages, happenings and states, round the violation.
-fn draw(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) {
+/// Adds the messages and other events around the violation, and the replica states before them.
+fn add_window(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) {
     let replicas = seen.replicas();
     let place = |end| lane_of(replicas, clients, end);
     let shown = seen.rows().filter(|row| row.what.is_shown());
@@ -147,7 +162,7 @@ fn draw(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) 
         .clone()
         .filter(|row| row.stamp.number > centre)
         .count();
-    // Twice as many rows as fit, since a message has two; what is too much goes in the end.
+    // A message takes two rows, so collect twice the limit. `narrow` drops the excess below.
     let most = rows_max.saturating_mul(2);
     let last = (total - behind + most / 4).min(total).max(most.min(total));
     let first = last.saturating_sub(most);
@@ -192,7 +207,7 @@ fn draw(page: &mut Page, seen: &Spacetime, clients: &[Client], rows_max: usize) 
     page.mark_in_flight(seen.in_flight());
 }
 
-/// All operations of which the call was kept.
+/// Returns the operations whose invocation is among the retained rows.
 fn operations(seen: &Spacetime, history: Option<&History>) -> Vec<Operation> {
     let mut all: Vec<Operation> = Vec::new();
     let mut open: BTreeMap<u32, usize> = BTreeMap::new();
@@ -209,7 +224,7 @@ fn operations(seen: &Spacetime, history: Option<&History>) -> Vec<Operation> {
                     one.ret = Some(at(row.stamp));
                 }
             }
-            // They stand behind all others in the history.
+            // Repeated reads come last in the history, so their index must be looked up.
             What::Reread(process, client, since) => {
                 let id = history.and_then(|history| by_process(history, process));
                 all.extend(id.map(|id| Operation {
@@ -223,7 +238,7 @@ fn operations(seen: &Spacetime, history: Option<&History>) -> Vec<Operation> {
     all
 }
 
-/// The operation of that number in the history, which has not ended yet.
+/// Converts the operation with index `id` in the history, without its completion.
 fn operation(
     history: Option<&History>,
     id: u32,
@@ -246,7 +261,7 @@ fn operation(
     }
 }
 
-/// The only operation of a process.
+/// Returns the index of the first operation of `process`.
 fn by_process(history: &History, process: u32) -> Option<u32> {
     let name = |it: &Recorded| history.processes.get(it.process as usize).copied();
     let mut operations = (0u32..).zip(&history.operations);
@@ -254,8 +269,8 @@ fn by_process(history: &History, process: u32) -> Option<u32> {
     Some(found.0)
 }
 
-/// The operations that overlap the window, the nearest to the violation if there are too many.
-fn choose(page: &mut Page, all: Vec<Operation>, seen: &Spacetime, clients: &[Client]) {
+/// Adds the operations that overlap the window, up to the [`OPERATIONS_MAX`] nearest the violation.
+fn add_operations(page: &mut Page, all: Vec<Operation>, seen: &Spacetime, clients: &[Client]) {
     let Window { from, to, .. } = page.window;
     let total = all.len() + seen.forgotten_calls() as usize;
     let overlaps = |one: &Operation| one.call <= to && one.ret.is_none_or(|ret| ret >= from);
@@ -272,12 +287,12 @@ fn choose(page: &mut Page, all: Vec<Operation>, seen: &Spacetime, clients: &[Cli
     page.operations = chosen;
 }
 
-/// Says in the page that a history is not linearizable though another check found it first.
-fn own(page: &mut Page, history: &History, why: &Explanation) {
+/// Notes in the header that the history is not linearizable, if another check failed first.
+fn note_non_linearizable(page: &mut Page, history: &History, why: &Explanation) {
     let found = page.check.as_deref().unwrap_or_default();
     if found != "linearizability" {
         let line = text::line(history, why.operation);
-        let also = format!("clients saw it too: {line} cannot be placed");
+        let also = format!("also violated: no valid order includes {line}");
         page.figures.push(("linearizability".to_owned(), also));
     }
 }
@@ -297,7 +312,7 @@ fn figures(record: &RunRecord) -> Vec<(String, String)> {
     .to_vec()
 }
 
-/// How long clients waited, by kind of operation, and how long the cluster took to come back.
+/// Returns the latency percentiles of each kind of operation, and of the writes after the heal.
 fn waits(
     record: &RunRecord,
     history: Option<&History>,
@@ -312,8 +327,8 @@ fn waits(
         }
     }
     let recovery = [
-        ("first answer after the heal", &record.first_answers),
-        ("later answers after the heal", &record.later_answers),
+        ("first write after the heal", &record.first_answers),
+        ("later writes after the heal", &record.later_answers),
     ];
     let kinds = kinds.iter().map(|(name, micros)| (*name, micros));
     kinds
@@ -347,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_has_the_run_as_it_was() {
+    fn report_contains_the_whole_run() {
         let outcome = storm(0, None);
         let page = page(&outcome, usize::MAX);
         assert!(!page.failed && page.violation.is_none() && outcome.tale.is_empty());
@@ -355,7 +370,7 @@ mod tests {
         let calls = page.operations.len() as u64;
         assert!(calls >= outcome.record.client_operations, "{calls}");
         assert!(page.operations.iter().all(|one| !one.text.is_empty()));
-        // What is delivered after the count was taken is here as well.
+        // The report also has the deliveries that follow the snapshot of the counters.
         let arrivals: u64 = page
             .messages
             .iter()
@@ -379,8 +394,8 @@ mod tests {
     }
 
     #[test]
-    fn the_key_that_a_message_names_is_explained_though_another_breaks_sooner() {
-        // Each key loses what was written to it, `k1` first.
+    fn report_explains_the_named_key_even_if_another_fails_earlier() {
+        // Both keys lose a write, `k1` first.
         let mut lines = String::new();
         for (time, (kind, f, value)) in [
             ("invoke", "write", "1"),
@@ -401,20 +416,18 @@ mod tests {
         }
         let outcome = storm(0, None);
         let mut record = outcome.record.clone();
-        record.verdict = synod_reports::record::Verdict::Safety;
+        record.verdict = Verdict::Safety;
         let seen = outcome.spacetime.as_deref().expect("it was recorded");
         for (named, operation) in [("k10", 3), ("k1", 1), ("k7", 1)] {
-            record.message = Some(format!(
-                "no order of the operations on key {named} explains"
-            ));
+            record.message = Some(format!("the history of key {named} is not linearizable"));
             let page = of_run(&record, Some(&lines), seen, 100);
-            let told = page.explanation.map(|why| why.operation);
-            assert_eq!(told, Some(operation), "{named}");
+            let failing = page.explanation.map(|why| why.operation);
+            assert_eq!(failing, Some(operation), "{named}");
         }
     }
 
     #[test]
-    fn a_window_begins_with_what_the_replicas_had_become() {
+    fn window_starts_with_the_replica_states_at_that_event() {
         let outcome = storm(0, None);
         let (whole, part) = (page(&outcome, usize::MAX), page(&outcome, 500));
         assert!(part.messages.len() + part.happenings.len() - part.in_flight().len() <= 500);
@@ -437,14 +450,14 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_run_says_where() {
+    fn violation_lies_inside_the_window() {
         let outcome = (0..20)
             .map(|seed| storm(seed, Some("candidate-skips-own-votes")))
             .find(|outcome| outcome.record.verdict.is_failure())
             .expect("half of the runs fail");
         let page = page(&outcome, ROWS);
         assert!(page.failed);
-        let at = page.violation.expect("it failed somewhere");
+        let at = page.violation.expect("a failing run has a violation");
         assert!(at <= page.end && page.window.from <= at && at <= page.window.to);
     }
 }

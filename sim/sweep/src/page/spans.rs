@@ -1,4 +1,4 @@
-//! What lasts in a run: who leads, who is down, which fault holds.
+//! Derives the intervals of a run: leaderships, candidacies, downtimes, pauses and faults.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use synod_check::trace::shown::Shown;
 use synod_check::trace::spacetime::{Row, What};
 use synod_reports::page::model::{At, Span, SpanSort};
 
-/// The spans of a run, in the order in which they began. What has no end lasts to the end of the run.
+/// Returns the spans of a run, ordered by their start. A span that is still open extends to `end`.
 #[must_use]
 pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: At) -> Vec<Span> {
     let mut spans = Spans::default();
@@ -22,9 +22,9 @@ pub fn spans<'a>(rows: impl Iterator<Item = &'a Row>, end: At) -> Vec<Span> {
 #[derive(Default)]
 struct Spans {
     all: Vec<Span>,
-    /// Those without an end: which, and whom it concerns.
+    /// The spans that have not ended, as an index into `all` and the affected lanes.
     open: Vec<(usize, Vec<u16>)>,
-    /// At which ballot each replica campaigned last.
+    /// The ballot of each replica's latest campaign.
     campaigns: BTreeMap<Node, BallotPair>,
 }
 
@@ -37,8 +37,8 @@ impl Spans {
         let lane = |node: &Node| vec![u16::from(node.0)];
         match &row.what {
             What::Leads(node, ballot) => {
-                // Whoever led before may go on for a while and believe it still does; whoever only
-                // campaigned, and below this, has lost.
+                // A previous leader may still consider itself leader, so its span stays open. A
+                // candidate with a lower ballot has lost.
                 let lost = |(other, own): (&Node, &BallotPair)| (own < ballot).then_some(*other);
                 let lost: Vec<Node> = self.campaigns.iter().filter_map(lost).collect();
                 for other in lost {
@@ -78,7 +78,7 @@ impl Spans {
         }
     }
 
-    /// A campaign is over.
+    /// Ends the candidacy of `node`.
     fn give_up(&mut self, at: At, node: Node) {
         self.campaigns.remove(&node);
         self.end(at, &[u16::from(node.0)], &[SpanSort::Campaigns]);
@@ -122,16 +122,15 @@ impl Spans {
         self.begin(SpanSort::Fault, kind, at, lanes);
     }
 
-    /// Of two faults that are alike the one that began first ends first: which one it was is not
-    /// told.
+    /// Ends the oldest matching fault. The event does not distinguish between identical faults.
     fn end_fault(&mut self, at: At, (kind, lanes): &(String, Vec<u16>)) {
-        let is_it = |span: &Span| {
+        let is_match = |span: &Span| {
             span.sort == SpanSort::Fault && span.name == *kind && span.lanes == *lanes
         };
         let found = self
             .open
             .iter()
-            .position(|(span, _)| is_it(&self.all[*span]));
+            .position(|(span, _)| is_match(&self.all[*span]));
         if let Some(place) = found {
             let (span, _) = self.open.remove(place);
             self.all[span].to = at;
@@ -139,7 +138,7 @@ impl Spans {
     }
 }
 
-/// A fault's kind, and whom it concerns.
+/// Parses a fault's description into its kind and the lanes of the replicas that it names.
 fn fault(detail: &str) -> (String, Vec<u16>) {
     let mut words = detail.split_whitespace();
     let kind = words.next().unwrap_or_default().to_owned();
@@ -155,7 +154,7 @@ mod tests {
     use synod_check::trace::event::Stamp;
 
     #[test]
-    fn what_begins_ends_or_lasts_to_the_end() {
+    fn spans_end_at_their_closing_event_or_with_the_run() {
         let node = Node(1);
         let whats = [
             What::Campaigns(Node(2), (2, 2)),
@@ -182,7 +181,7 @@ mod tests {
             number: 99,
             time: 99,
         };
-        let told: Vec<_> = spans(rows.iter(), end)
+        let actual: Vec<_> = spans(rows.iter(), end)
             .into_iter()
             .map(|it| (it.sort, it.name, it.from.number, it.to.number, it.lanes))
             .collect();
@@ -190,7 +189,7 @@ mod tests {
             (sort, name.to_owned(), from, to, lanes.to_vec())
         };
         assert_eq!(
-            told,
+            actual,
             [
                 one(SpanSort::Campaigns, "2.r3", 0, 2, &[2]),
                 one(SpanSort::Campaigns, "3.r2", 1, 2, &[1]),

@@ -13,7 +13,7 @@ use synod_scenario::plan::draw::draw;
 
 use crate::page::run::of_run;
 
-/// Every fault here makes retries or changes bytes. With a constant latency, the log alone tells
+/// Every fault here makes retries or changes bytes. With a constant latency, the log alone shows
 /// which send a delivery belongs to.
 const LOSSY: &str = r#"
 format = 1
@@ -63,7 +63,7 @@ fn arrows_agree_with_the_event_log() {
     for seed in 0..40 {
         let outcome = recorded(LOSSY, seed);
         let (page, log) = (page(&outcome, usize::MAX), log(&outcome));
-        let says = |number, fate| log.get(&number).is_some_and(|it| it.text.contains(fate));
+        let logs = |number, fate| log.get(&number).is_some_and(|it| it.text.contains(fate));
         let mut arrows = 0;
         for message in &page.messages {
             let sent = message.sent.expect("the whole run is in the report");
@@ -71,9 +71,9 @@ fn arrows_agree_with_the_event_log() {
             let [from, to] = [message.from, message.to].map(|it| &page.lanes[usize::from(it)].name);
             let content = log[&sent.number]
                 .text
-                .strip_prefix(&format!("{from} sends {to} "));
+                .strip_prefix(&format!("{from} sends to {to}: "));
             let content = content.expect("the arrow starts at a send");
-            if says(sent.number + 1, " is lost: ") {
+            if logs(sent.number + 1, " is lost: ") {
                 losses += 1;
                 assert_eq!(message.delivered, [], "{place}");
                 assert!(!page.in_flight().contains(&sent.number), "{place}");
@@ -85,9 +85,9 @@ fn arrows_agree_with_the_event_log() {
                 arrows += 1;
                 let got = log[&at.number]
                     .text
-                    .strip_prefix(&format!("{to} gets from {from} "));
+                    .strip_prefix(&format!("{to} receives from {from}: "));
                 let got = got.expect("the arrow ends at a delivery");
-                if says(at.number - 1, " comes damaged: ") {
+                if logs(at.number - 1, " is corrupted: ") {
                     corruptions += 1;
                     assert!(
                         page.happenings
@@ -97,7 +97,7 @@ fn arrows_agree_with_the_event_log() {
                 } else {
                     assert_eq!(got, content, "{place}");
                 }
-                if says(at.number - 1, " comes again: ") {
+                if logs(at.number - 1, " is duplicated: ") {
                     copies += 1;
                 } else {
                     assert_eq!(at.time - sent.time, LATENCY_NS, "{place}");
@@ -106,7 +106,7 @@ fn arrows_agree_with_the_event_log() {
         }
         let count = |verb| log.values().filter(|it| it.text.contains(verb)).count();
         assert_eq!(page.messages.len(), count(" sends "), "seed {seed}");
-        assert_eq!(arrows, count(" gets from "), "seed {seed}");
+        assert_eq!(arrows, count(" receives from "), "seed {seed}");
     }
     assert!(losses > 1_000, "{losses}");
     assert!(copies > 100, "{copies}");
