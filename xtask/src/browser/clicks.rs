@@ -1,14 +1,16 @@
-//! What is clicked, typed and pointed at in each page, and what has to come of it.
+//! The interactions with each report, and their expected effects.
 
+use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
 use super::devtools::Tab;
+use super::failure_view;
 
-/// What stands in a history to break a page: markup, the end of a script, an override of the
-/// direction, a text from right to left, and what a template would fill in.
-const STRANGE: [&str; 5] = [
+/// Strings that a report must show as plain text: markup, the end of a script element, a direction
+/// override, right-to-left text, and template placeholders.
+const MARKUP: [&str; 5] = [
     "<script>window.broken = 1</script>",
     "</script><img src=x onerror='window.broken = 2'>",
     "\u{202e}gnp.evil\u{202d} \u{2028}",
@@ -16,19 +18,19 @@ const STRANGE: [&str; 5] = [
     "{{script}} ${window.broken = 3} \\u003cb\\u003e",
 ];
 
-/// How wide the page is, at first.
+/// The initial width of the viewport, in pixels.
 const WIDTH: u32 = 1280;
-/// How high.
+/// The height of the viewport, in pixels.
 const HEIGHT: u32 = 1400;
 
-/// What the page knows, in the page.
-const DATA: &str = "JSON.parse(document.getElementById('data').textContent)";
+/// A JavaScript expression for the report's data.
+pub(super) const DATA: &str = "JSON.parse(document.getElementById('data').textContent)";
 
-/// A page that is open.
+/// A report that is open in the browser.
 pub struct Opened<'a> {
-    /// Its tab.
+    /// The tab that shows the report.
     pub tab: &'a mut Tab,
-    /// So much held.
+    /// The number of checks made so far.
     pub checks: u32,
     name: String,
     out: PathBuf,
@@ -37,12 +39,12 @@ pub struct Opened<'a> {
 type Done = Result<(), String>;
 
 impl<'a> Opened<'a> {
-    /// Opens it.
+    /// Opens the report at `page`. Screenshots are written to `out`.
     ///
     /// # Errors
-    /// When it does not get ready.
+    /// If the report does not become ready.
     pub fn new(tab: &'a mut Tab, page: &Path, out: &Path) -> Result<Self, String> {
-        tab.look(WIDTH, HEIGHT, "light")?;
+        tab.emulate(WIDTH, HEIGHT, "light")?;
         tab.load(page)?;
         let name = page.file_stem().unwrap_or_default();
         Ok(Self {
@@ -53,8 +55,8 @@ impl<'a> Opened<'a> {
         })
     }
 
-    /// This expression is true.
-    fn holds(&mut self, what: &str, expression: &str) -> Done {
+    /// Checks that a JavaScript expression is true.
+    pub(super) fn holds(&mut self, what: &str, expression: &str) -> Done {
         let is = self.tab.eval(expression)?;
         self.checks += 1;
         if is == Value::Bool(true) {
@@ -64,47 +66,47 @@ impl<'a> Opened<'a> {
         }
     }
 
-    fn is(&mut self, what: &str, found: impl Into<Value>, wanted: impl Into<Value>) -> Done {
+    fn equal(&mut self, what: &str, found: impl Into<Value>, wanted: impl Into<Value>) -> Done {
         self.checks += 1;
         let (found, wanted) = (found.into(), wanted.into());
         if found == wanted {
             Ok(())
         } else {
-            Err(format!("{what}: {found}, and not {wanted}"))
+            Err(format!("{what}: found {found}, expected {wanted}"))
         }
     }
 
-    fn so(&mut self, what: &str, holds: bool) -> Done {
-        self.is(what, holds, true)
+    pub(super) fn check(&mut self, what: &str, holds: bool) -> Done {
+        self.equal(what, holds, true)
     }
 
-    fn number(&mut self, expression: &str) -> Result<f64, String> {
+    pub(super) fn number(&mut self, expression: &str) -> Result<f64, String> {
         let number = self.tab.eval(&format!("Number({expression})"))?;
         number
             .as_f64()
-            .ok_or_else(|| format!("{expression} is {number}, and no number"))
+            .ok_or_else(|| format!("{expression} is {number}, which is not a number"))
     }
 
-    /// How much of the window is seen.
-    fn seen(&mut self) -> Result<(f64, f64), String> {
+    /// Returns the range of the diagram's axis that is visible.
+    pub(super) fn visible_range(&mut self) -> Result<(f64, f64), String> {
         let from = self.number("document.getElementById('diagram').dataset.from")?;
         let to = self.number("document.getElementById('diagram').dataset.to")?;
         Ok((from, to))
     }
 
-    fn wide(&mut self) -> Result<f64, String> {
-        self.seen().map(|(from, to)| to - from)
+    fn visible_width(&mut self) -> Result<f64, String> {
+        self.visible_range().map(|(from, to)| to - from)
     }
 
     fn cursor(&mut self) -> Result<f64, String> {
         self.number("document.body.dataset.cursor")
     }
 
-    fn wanted(&mut self) -> Result<f64, String> {
+    fn filtered_events(&mut self) -> Result<f64, String> {
         self.number("document.body.dataset.wanted")
     }
 
-    /// What is drawn, as a number that changes with it.
+    /// Returns a checksum of a canvas's pixels.
     fn drawn(&mut self, canvas: &str) -> Result<Value, String> {
         self.tab.eval(&format!(
             "[...document.getElementById({canvas:?}).toDataURL()].reduce((sum, c) => \
@@ -112,86 +114,89 @@ impl<'a> Opened<'a> {
         ))
     }
 
-    /// A picture of the top of the page.
-    fn picture(&mut self, what: &str) -> Done {
+    /// Takes a screenshot of the top of the report.
+    pub(super) fn picture(&mut self, what: &str) -> Done {
         self.tab.eval("scrollTo(0, 0)")?;
         self.tab.settle()?;
-        self.picture_as_it_is(what)
+        self.picture_in_place(what)
     }
 
-    fn picture_as_it_is(&mut self, what: &str) -> Done {
+    fn picture_in_place(&mut self, what: &str) -> Done {
         let file = self.out.join(format!("{}-{what}.png", self.name));
         self.tab.picture(&file)
     }
 }
 
-/// The page of a run that failed, of so many replicas.
+/// Checks the report of a failing run. `is_refuted` means that its history is not linearizable.
 ///
 /// # Errors
-/// What did not go as it should.
-pub fn run_of(page: &mut Opened<'_>, replicas: u32, is_refuted: bool) -> Done {
+/// The first check that fails.
+pub fn failing_run(page: &mut Opened<'_>, replicas: u32, is_refuted: bool) -> Done {
     page.picture("light")?;
-    head(page, replicas)?;
+    failure_view::exchange(page)?;
+    failure_view::legend(page)?;
+    header(page, replicas)?;
     violation(page)?;
-    zooms(page)?;
+    zooming(page)?;
     filters(page)?;
-    walks(page)?;
-    points(page)?;
+    stepping(page)?;
+    hovering(page)?;
     strip(page)?;
     if is_refuted {
+        failure_view::transition(page)?;
         order(page)?;
         curve(page)?;
     }
-    looks(page)
+    layouts(page)
 }
 
-fn head(page: &mut Opened<'_>, replicas: u32) -> Done {
+fn header(page: &mut Opened<'_>, replicas: u32) -> Done {
     page.holds(
         "the verdict is shown as a failure",
         "document.querySelector('#verdict.failed').textContent.length > 3",
     )?;
     page.holds(
-        "the reproduce line is there",
+        "the replay command is shown",
         "document.querySelector('#reproduce code').textContent.includes('replay ')",
     )?;
     let lanes = page.number(&format!(
         "{DATA}.lanes.filter(lane => lane.sort === 'replica').length"
     ))?;
-    page.is("replicas", lanes, f64::from(replicas))?;
+    page.equal("replicas", lanes, f64::from(replicas))?;
     page.holds(
-        "percentiles are there",
+        "percentiles are shown",
         "document.querySelectorAll('#waits tr').length > 3",
     )?;
     page.holds(
-        "what the window leaves out is said",
+        "omitted events are reported",
         &format!(
             "{DATA}.window.before === 0 || \
-             document.getElementById('window-note').textContent.includes('Left out are')"
+             document.getElementById('window-note').textContent.includes('Omitted: ')"
         ),
     )
 }
 
-/// The button and the key lead to the violation, wherever one is.
+/// Checks that both the button and the `v` key jump to the violation.
 fn violation(page: &mut Opened<'_>) -> Done {
     let at = page.number(&format!("{DATA}.violation[0]"))?;
     let time = page.number(&format!("{DATA}.violation[1]"))?;
     for way in ["click", "key"] {
         page.tab.key("Home")?;
         let away = page.cursor()?;
-        page.so("Home leads away from the violation", away < at)?;
+        page.check("Home moves away from the violation", away < at)?;
         match way {
             "click" => page.tab.click("#violation")?,
             _ => page.tab.key("v")?,
         }
         let there = page.cursor()?;
-        page.so(
+        page.check(
             "the cursor is at the violation",
             there <= at && there > away,
         )?;
-        let (from, to) = page.seen()?;
-        page.so("the violation is seen", from <= time && time <= to)?;
+        let (from, to) = page.visible_range()?;
+        page.check("the violation is visible", from <= time && time <= to)?;
         page.holds(
-            "the status says so",
+            "the status line names the violation",
             "document.getElementById('status').textContent.startsWith('the violation')",
         )?;
     }
@@ -201,36 +206,36 @@ fn violation(page: &mut Opened<'_>) -> Done {
     )
 }
 
-fn zooms(page: &mut Opened<'_>) -> Done {
-    let first = page.wide()?;
+fn zooming(page: &mut Opened<'_>) -> Done {
+    let first = page.visible_width()?;
     page.tab.click("#closer")?;
-    let closer = page.wide()?;
-    page.so("+ goes closer", closer < first * 0.9)?;
+    let closer = page.visible_width()?;
+    page.check("+ zooms in", closer < first * 0.9)?;
     page.tab.wheel("#diagram", -240.0)?;
-    let wheel = page.wide()?;
-    page.so("the wheel goes closer", wheel < closer * 0.9)?;
+    let wheel = page.visible_width()?;
+    page.check("the wheel zooms in", wheel < closer * 0.9)?;
     page.tab.key("-")?;
-    let wider = page.wide()?;
-    page.so("- goes wider", wider > wheel * 1.1)?;
-    let before = page.seen()?;
+    let wider = page.visible_width()?;
+    page.check("- zooms out", wider > wheel * 1.1)?;
+    let before = page.visible_range()?;
     let (x, y) = page.tab.middle("#diagram")?;
     page.tab.drag((x, y), (x + 200.0, y))?;
-    let after = page.seen()?;
-    page.so("a drag moves to earlier times", after.0 < before.0)?;
-    page.so(
+    let after = page.visible_range()?;
+    page.check("a drag moves to earlier times", after.0 < before.0)?;
+    page.check(
         "a drag does not zoom",
         ((after.1 - after.0) / (before.1 - before.0) - 1.0).abs() < 1e-6,
     )?;
     page.tab.key("0")?;
-    let all = page.wide()?;
-    page.so("0 shows all of the window", all > first)?;
+    let all = page.visible_width()?;
+    page.check("0 shows all included events", all > first)?;
     page.picture("all")?;
     page.tab.click("#violation")
 }
 
 fn filters(page: &mut Opened<'_>) -> Done {
-    let all = page.wanted()?;
-    // The slot of the last message before the violation that is about one.
+    let all = page.filtered_events()?;
+    // Filter by the slot of the last message before the violation that has a slot.
     let slot = page.number(&format!(
         "(data => data.messages.filter(it => it[5] && (it[3] || it[4][0])[0] <= \
          data.violation[0]).pop()[5][0])({DATA})"
@@ -239,72 +244,82 @@ fn filters(page: &mut Opened<'_>) -> Done {
     for digit in format!("{slot}").chars() {
         page.tab.key(&digit.to_string())?;
     }
-    let by_slot = page.wanted()?;
-    page.so("a slot leaves some", by_slot > 0.0 && by_slot < all)?;
+    let by_slot = page.filtered_events()?;
+    page.check(
+        "the slot filter keeps some events",
+        by_slot > 0.0 && by_slot < all,
+    )?;
     page.holds(
-        "all that is listed is about the slot",
+        "all listed events concern a slot",
         "[...document.querySelectorAll('#events li')].every(it => \
-         /slot|accept|operation|asks|hears|executes/.test(it.textContent))",
+         /slot|accept|operation|invokes|completes|executes/.test(it.textContent))",
     )?;
     page.tab.key("Escape")?;
-    let cleared = page.wanted()?;
-    page.is("Escape takes it off", cleared, all)?;
+    let cleared = page.filtered_events()?;
+    page.equal("Escape clears the filter", cleared, all)?;
 
-    // The last kind of message that is there, by its button.
+    // Filter by the first message type in the legend.
     page.tab.click("#kinds button")?;
-    let by_kind = page.wanted()?;
-    page.so("a kind leaves some", by_kind > 0.0 && by_kind < all)?;
+    let by_kind = page.filtered_events()?;
+    page.check(
+        "the type filter keeps some events",
+        by_kind > 0.0 && by_kind < all,
+    )?;
     page.holds(
-        "its button is pressed",
+        "the legend entry is pressed",
         "document.querySelector('#kinds button').getAttribute('aria-pressed') === 'true'",
     )?;
     page.tab.click("#kinds button")?;
-    let released = page.wanted()?;
-    page.is("and let go", released, all)?;
+    let released = page.filtered_events()?;
+    page.equal("a second click clears the filter", released, all)?;
 
-    for (select, what) in [("#node", "a node"), ("#key", "a key")] {
+    for (select, what) in [("#node", "node"), ("#key", "key")] {
         page.tab
             .eval(&format!("document.querySelector({select:?}).focus()"))?;
         page.tab.key("ArrowDown")?;
-        let left = page.wanted()?;
-        page.so(&format!("{what} leaves some"), left > 0.0 && left < all)?;
+        let left = page.filtered_events()?;
+        page.check(
+            &format!("the {what} filter keeps some events"),
+            left > 0.0 && left < all,
+        )?;
         page.tab.click("#clear")?;
-        let cleared = page.wanted()?;
-        page.is("Clear takes it off", cleared, all)?;
+        let cleared = page.filtered_events()?;
+        page.equal("Clear clears the filter", cleared, all)?;
     }
     page.tab.eval("document.activeElement.blur()").map(|_| ())
 }
 
-fn walks(page: &mut Opened<'_>) -> Done {
+fn stepping(page: &mut Opened<'_>) -> Done {
     page.tab.key("v")?;
     let here = page.cursor()?;
     page.tab.key("ArrowLeft")?;
     let before = page.cursor()?;
-    page.so("the left arrow goes back", before < here)?;
+    page.check("the left arrow selects the previous event", before < here)?;
     page.tab.click("#next")?;
     let again = page.cursor()?;
-    page.is("the next button goes on", again, here)?;
+    page.equal("the next button selects the next event", again, here)?;
     page.tab.click("#events li")?;
     let listed = page.cursor()?;
-    page.so("a line of the list is gone to", listed < here)?;
+    page.check("a click on the event log selects that event", listed < here)?;
     page.holds(
-        "only what changed in the replicas is told",
-        "(() => { const told = document.querySelectorAll('#replicas span.is').length; \
+        "only changed replica state is shown",
+        "(() => { const changed = document.querySelectorAll('#replicas span.is').length; \
          document.getElementById('unchanged').click(); \
          const all = document.querySelectorAll('#replicas tr span').length; \
-         document.getElementById('unchanged').click(); return told < all; })()",
+         document.getElementById('unchanged').click(); return changed < all; })()",
     )
 }
 
-/// Pointing at an arrival draws what led to it, and a click goes there.
-fn points(page: &mut Opened<'_>) -> Done {
+/// Checks that hovering over a delivery highlights its causes, and that a click selects it.
+fn hovering(page: &mut Opened<'_>) -> Done {
     page.tab.key("v")?;
+    page.tab.key("-")?;
     let (x, y) = page.tab.middle("#diagram")?;
     let left = page.number("document.getElementById('diagram').getBoundingClientRect().left")?;
     let top = page.number("document.getElementById('diagram').getBoundingClientRect().top")?;
     let width = page.number("document.getElementById('diagram').clientWidth")?;
-    let (from, to) = page.seen()?;
-    // An arrival at a replica that is seen, far from the cursor, and the lane where it is.
+    let (from, to) = page.visible_range()?;
+    // Find a visible delivery to a replica, before the violation.
     let found = page.tab.eval(&format!(
         "(data => {{ const seen = data.messages.filter(it => it[3] && it[1] < 3 && it[4].length > 0 \
          && it[4][0][1] > {from} && it[4][0][1] < {to} && it[4][0][0] < data.violation[0]); \
@@ -314,7 +329,9 @@ fn points(page: &mut Opened<'_>) -> Done {
     let (Some(time), Some(lane), Some(lanes)) =
         (found[1].as_f64(), found[2].as_f64(), found[3].as_f64())
     else {
-        return Err(format!("no arrival is seen round the violation: {found}"));
+        return Err(format!(
+            "no delivery is visible near the violation: {found}"
+        ));
     };
     let gap = if lanes > 14.0 { 26.0 } else { 38.0 };
     let at = (
@@ -325,8 +342,8 @@ fn points(page: &mut Opened<'_>) -> Done {
     let plain = page.drawn("diagram")?;
     page.tab.point(at)?;
     let pointed = page.drawn("diagram")?;
-    page.so("pointing draws what led to it", plain != pointed)?;
-    page.picture_as_it_is("causes")?;
+    page.check("hovering highlights the causes", plain != pointed)?;
+    page.picture_in_place("causes")?;
     page.tab.click_at(at)?;
     let number = page.cursor()?;
     let (low, high) = (time - (to - from) * 0.01, time + (to - from) * 0.01);
@@ -335,7 +352,7 @@ fn points(page: &mut Opened<'_>) -> Done {
          && at[1] >= {low} && at[1] <= {high})) || data.happenings.some(it => it[0][0] === \
          {number} && it[0][1] >= {low} && it[0][1] <= {high}))({DATA})"
     ))?;
-    page.is("a click goes to what was pointed at", near, true)
+    page.equal("a click selects the hovered event", near, true)
 }
 
 fn strip(page: &mut Opened<'_>) -> Done {
@@ -343,14 +360,17 @@ fn strip(page: &mut Opened<'_>) -> Done {
     let (x, y) = page.tab.middle("#strip")?;
     page.tab.click_at((x - 300.0, y))?;
     let after = page.cursor()?;
-    page.so("a click on the strip goes elsewhere", after != before)?;
+    page.check(
+        "a click on the overview moves the selection",
+        after != before,
+    )?;
     page.holds(
-        "leaders are on it",
+        "the overview has leaders",
         &format!("{DATA}.spans.some(span => span.sort === 'leads')"),
     )
 }
 
-/// The bake-in curve is drawn, where there is one.
+/// Checks that the failure probability curve is drawn.
 fn curve(page: &mut Opened<'_>) -> Done {
     page.tab.middle("#bake-in")?;
     page.tab.settle()?;
@@ -359,13 +379,13 @@ fn curve(page: &mut Opened<'_>) -> Done {
         "document.getElementById('bake-in').getContext('2d').getImageData(0, 0, 2000, 120).data\
          .some(part => part > 0)",
     )?;
-    page.picture_as_it_is("curve")
+    page.picture_in_place("curve")
 }
 
-/// The order that came nearest is listed, and leads to its operations.
+/// Checks that the longest partial linearization is listed and that its entries can be selected.
 fn order(page: &mut Opened<'_>) -> Done {
     page.holds(
-        "why there is no order is said",
+        "the counterexample is shown",
         "document.getElementById('why-text').textContent.includes('cannot be placed')",
     )?;
     page.tab.click("#why summary")?;
@@ -379,17 +399,20 @@ fn order(page: &mut Opened<'_>) -> Done {
     let before = page.cursor()?;
     page.tab.click("#order li")?;
     let after = page.cursor()?;
-    page.so("an operation of it is gone to", after != before)?;
+    page.check(
+        "a click on the order selects that operation",
+        after != before,
+    )?;
     page.tab.click("#why summary")?;
     page.tab.key("v")
 }
 
-/// Dark and light, by order of events, and on a narrow window.
-fn looks(page: &mut Opened<'_>) -> Done {
+/// Checks the event-order axis, both themes, and a narrow viewport.
+fn layouts(page: &mut Opened<'_>) -> Done {
     page.tab.key("v")?;
     page.tab.key("o")?;
     page.holds(
-        "o goes by the order of events",
+        "o switches the axis to event order",
         "document.getElementById('axis').value === 'order'",
     )?;
     page.picture("order")?;
@@ -398,13 +421,13 @@ fn looks(page: &mut Opened<'_>) -> Done {
     let light = page.tab.eval(paper)?;
     page.tab.click("#theme")?;
     let dark = page.tab.eval(paper)?;
-    page.so("the button makes it dark", light != dark)?;
+    page.check("the button switches to the dark theme", light != dark)?;
     page.tab.click("#theme")?;
-    page.tab.look(WIDTH, HEIGHT, "dark")?;
+    page.tab.emulate(WIDTH, HEIGHT, "dark")?;
     let asked = page.tab.eval(paper)?;
-    page.is("so does the reader's system", asked, dark)?;
+    page.equal("the system preference selects the dark theme", asked, dark)?;
     page.picture("dark")?;
-    page.tab.look(600, 1400, "light")?;
+    page.tab.emulate(600, 1400, "light")?;
     page.holds(
         "nothing is wider than 600 pixels",
         "document.documentElement.scrollWidth <= 600",
@@ -413,16 +436,16 @@ fn looks(page: &mut Opened<'_>) -> Done {
     page.picture("narrow")?;
     page.tab.key("?")?;
     page.holds(
-        "? lists the keys",
+        "? lists the shortcuts",
         "!document.getElementById('keys').hidden",
     )
 }
 
-/// The page of a run that passed: it opens at the beginning, and has no violation to go to.
+/// Checks the report of a passing run, which has no violation to jump to.
 ///
 /// # Errors
-/// What did not go as it should.
-pub fn passing(page: &mut Opened<'_>) -> Done {
+/// The first check that fails.
+pub fn passing_run(page: &mut Opened<'_>) -> Done {
     page.picture("light")?;
     page.holds(
         "nothing failed",
@@ -431,41 +454,45 @@ pub fn passing(page: &mut Opened<'_>) -> Done {
     )?;
     page.tab.key("v")?;
     page.holds(
-        "v says so",
+        "v reports that there is no violation",
         "document.getElementById('status').textContent.includes('no violation')",
     )?;
-    let before = page.wide()?;
+    let before = page.visible_width()?;
     page.tab.key("+")?;
-    let after = page.wide()?;
-    page.so("it zooms", after < before)
+    let after = page.visible_width()?;
+    page.check("+ zooms in", after < before)
 }
 
-/// The page of a history that tries to be more than text.
+/// Checks that markup in a history is shown as text and never executed.
 ///
 /// # Errors
-/// What did not go as it should.
-pub fn evil(page: &mut Opened<'_>) -> Done {
+/// The first check that fails.
+pub fn markup_is_inert(page: &mut Opened<'_>) -> Done {
     page.picture("light")?;
-    page.holds("nothing of it ran", "window.broken === undefined")?;
+    failure_view::transition(page)?;
     page.holds(
-        "nothing of it became an element",
+        "no script from the history ran",
+        "window.broken === undefined",
+    )?;
+    page.holds(
+        "no markup from the history became an element",
         "document.scripts.length === 2 && \
          document.querySelectorAll('img, iframe, object, embed, svg').length === 0",
     )?;
-    let texts = json!(STRANGE[..2]);
+    let texts = json!(MARKUP[..2]);
     page.holds(
-        "it is text",
+        "the markup is shown as text",
         &format!(
             "{texts}.every(text => document.body.innerText.includes(text) || \
              document.getElementById('why-text').textContent.includes(text.slice(0, 8)))"
         ),
     )?;
     page.holds(
-        "texts are kept apart, whichever way they are written",
+        "the direction of each text is isolated",
         "[...document.querySelectorAll('#events bdi')].length > 3",
     )?;
     page.holds(
-        "what would turn its neighbours round is shown as its number",
+        "direction overrides are shown as escapes",
         "!/[\\u202a-\\u202e\\u2028]/.test(document.body.innerText) && \
          document.body.innerText.includes('\\\\u{202e}')",
     )?;
@@ -481,73 +508,79 @@ pub fn evil(page: &mut Opened<'_>) -> Done {
     page.tab.eval("document.querySelector('#key').focus()")?;
     page.tab.key("ArrowDown")?;
     page.holds(
-        "a key is asked for",
+        "the key filter is applied",
         "document.getElementById('status').textContent.includes(' of ')",
     )?;
     page.tab.click("#clear")?;
     page.tab.click("#why summary")?;
     page.tab.click("#order li")?;
-    page.holds("and still nothing ran", "window.broken === undefined")?;
-    page.tab.look(600, 1400, "dark")?;
+    page.holds(
+        "no script ran after the interactions",
+        "window.broken === undefined",
+    )?;
+    page.tab.emulate(600, 1400, "dark")?;
     page.holds(
         "nothing is wider than 600 pixels",
         "document.documentElement.scrollWidth <= 600",
     )?;
     page.picture("narrow-dark")?;
-    guarded(page)
+    policy_is_enforced(page)
 }
 
-/// If something of a history became a script after all, it would not run, nor reach a network; and the
-/// console says so, which this would hear.
-fn guarded(page: &mut Opened<'_>) -> Done {
-    page.tab.is_clean()?;
+/// Checks the second line of defence: the content security policy blocks an inserted script and all
+/// network requests. The requests target a local listener, which must see no connection.
+fn policy_is_enforced(page: &mut Opened<'_>) -> Done {
+    page.tab.take_problems()?;
+    let failed = |error: std::io::Error| format!("local listener: {error}");
+    let listener = TcpListener::bind("127.0.0.1:0").map_err(failed)?;
+    listener.set_nonblocking(true).map_err(failed)?;
+    let url = format!("http://{}/", listener.local_addr().map_err(failed)?);
     page.tab.eval(
         "document.body.append(Object.assign(document.createElement('script'), \
          {textContent: 'window.broken = 4'}))",
     )?;
-    page.tab.eval(
-        "document.body.append(Object.assign(document.createElement('img'), \
-         {src: 'https://example.invalid/x.png'}))",
-    )?;
-    page.tab
-        .eval("fetch('https://example.invalid/').catch(() => 0)")?;
+    page.tab.eval(&format!(
+        "document.body.append(Object.assign(document.createElement('img'), {{src: '{url}x.png'}}))"
+    ))?;
+    page.tab.eval(&format!("fetch('{url}').catch(() => 0)"))?;
+    page.check("no request reaches the network", listener.accept().is_err())?;
     page.holds(
-        "a script that is put in does not run",
+        "an inserted script does not run",
         "window.broken === undefined",
     )?;
-    let complaints = page.tab.is_clean().err().unwrap_or_default();
+    let complaints = page.tab.take_problems().err().unwrap_or_default();
     let refused = complaints.matches("Content Security Policy").count();
-    page.so(
-        &format!("the policy refuses all three: {complaints}"),
+    page.check(
+        &format!("the policy blocks the script, the image and the fetch: {complaints}"),
         refused >= 3,
     )
 }
 
-/// A history that is not linearizable, with strange keys and values.
-pub fn strange_history() -> String {
+/// Returns a non-linearizable history whose keys and values are the [`MARKUP`] strings.
+pub fn markup_history() -> String {
     let mut lines = Vec::new();
     let mut time = 0;
-    let mut says = |process: usize, kind: &str, f: &str, key: &str, value: Value| {
+    let mut record = |process: usize, kind: &str, f: &str, key: &str, value: Value| {
         time += 10;
         lines.push(json!({
             "process": process, "type": kind, "f": f, "key": key, "value": value, "time": time,
         }));
     };
-    for (process, key) in STRANGE.iter().enumerate() {
-        for value in STRANGE {
+    for (process, key) in MARKUP.iter().enumerate() {
+        for value in MARKUP {
             let value = json!(format!("{value} by {process}"));
-            says(process, "invoke", "write", key, value.clone());
-            says(process, "ok", "write", key, value);
+            record(process, "invoke", "write", key, value.clone());
+            record(process, "ok", "write", key, value);
         }
     }
-    // What was overwritten is read again.
-    says(9, "invoke", "read", STRANGE[0], Value::Null);
-    says(
+    // A stale read of an overwritten value.
+    record(9, "invoke", "read", MARKUP[0], Value::Null);
+    record(
         9,
         "ok",
         "read",
-        STRANGE[0],
-        json!(format!("{} by 0", STRANGE[1])),
+        MARKUP[0],
+        json!(format!("{} by 0", MARKUP[1])),
     );
     lines.iter().map(|line| format!("{line}\n")).collect()
 }

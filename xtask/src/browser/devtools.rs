@@ -1,8 +1,7 @@
-//! A tab of a headless browser, driven over the DevTools protocol: the mouse, the keyboard, and what
-//! the console says.
+//! Drives one tab of a headless browser over the DevTools protocol: mouse, keyboard and console.
 //!
-//! The protocol runs over two pipes (`--remote-debugging-pipe`), which a shell puts where the browser
-//! expects them: no port, and nothing of a socket.
+//! The protocol runs over two pipes (`--remote-debugging-pipe`), so no port is opened. A shell maps
+//! the pipes to the file descriptors that the browser expects.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Write};
@@ -13,19 +12,19 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-/// So long an answer may take.
-const ANSWER: Duration = Duration::from_secs(60);
+/// The timeout for a response or a page load.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A tab.
+/// A browser process with one tab. Dropping it kills the process.
 pub struct Tab {
     browser: Child,
     commands: ChildStdin,
     answers: Receiver<Value>,
     session: Option<String>,
     number: u64,
-    /// What the console, or an exception, said since somebody asked.
+    /// The console messages and exceptions since the last [`Self::take_problems`].
     problems: Vec<String>,
-    /// What was asked for over the network.
+    /// The URLs requested since the last [`Self::take_problems`].
     requests: BTreeSet<String>,
 }
 
@@ -37,12 +36,12 @@ impl Drop for Tab {
 }
 
 impl Tab {
-    /// Starts a browser with one empty tab. It keeps what it writes in this folder.
+    /// Starts a browser with one empty tab and its profile in `folder`.
     ///
     /// # Errors
-    /// When it does not start.
+    /// If the browser does not start.
     pub fn open(program: &Path, folder: &Path) -> Result<Self, String> {
-        // 3 is where the browser reads commands, 4 where it writes answers.
+        // The browser reads commands from descriptor 3 and writes responses to descriptor 4.
         let script = "exec \"$0\" --headless --no-sandbox --disable-gpu --hide-scrollbars \
                       --no-first-run --disable-extensions --disable-background-networking \
                       --disable-component-update --remote-debugging-pipe --user-data-dir=\"$1\" \
@@ -76,8 +75,8 @@ impl Tab {
             problems: Vec::new(),
             requests: BTreeSet::new(),
         };
-        let made = tab.call("Target.createTarget", &json!({"url": "about:blank"}))?;
-        let attach = json!({"targetId": made["targetId"], "flatten": true});
+        let created = tab.call("Target.createTarget", &json!({"url": "about:blank"}))?;
+        let attach = json!({"targetId": created["targetId"], "flatten": true});
         let attached = tab.call("Target.attachToTarget", &attach)?;
         tab.session = attached["sessionId"].as_str().map(str::to_owned);
         for domain in ["Page", "Runtime", "Log", "Network"] {
@@ -86,10 +85,10 @@ impl Tab {
         Ok(tab)
     }
 
-    /// Asks the browser for something, and waits for the answer.
+    /// Calls a DevTools method and waits for its result.
     ///
     /// # Errors
-    /// When it refuses, or does not answer.
+    /// If the browser returns an error or times out.
     pub fn call(&mut self, method: &str, parameters: &Value) -> Result<Value, String> {
         self.number += 1;
         let mut command = json!({"id": self.number, "method": method, "params": parameters});
@@ -100,16 +99,16 @@ impl Tab {
             .commands
             .write_all(format!("{command}\0").as_bytes())
             .and_then(|()| self.commands.flush());
-        written.map_err(|error| format!("the browser has gone: {error}"))?;
-        let until = Instant::now() + ANSWER;
+        written.map_err(|error| format!("cannot write to the browser: {error}"))?;
+        let until = Instant::now() + TIMEOUT;
         loop {
             let left = until.saturating_duration_since(Instant::now());
             let message = self
                 .answers
                 .recv_timeout(left)
-                .map_err(|_| format!("{method}: the browser does not answer"))?;
+                .map_err(|_| format!("{method}: the browser did not respond"))?;
             if message["id"] != json!(self.number) {
-                self.hear(&message);
+                self.record_event(&message);
             } else if message["error"].is_null() {
                 return Ok(message["result"].clone());
             } else {
@@ -118,8 +117,8 @@ impl Tab {
         }
     }
 
-    /// Keeps what the browser says by itself and matters.
-    fn hear(&mut self, message: &Value) {
+    /// Records a browser event if it is an exception, a console message or a request.
+    fn record_event(&mut self, message: &Value) {
         let parameters = &message["params"];
         match message["method"].as_str().unwrap_or_default() {
             "Runtime.exceptionThrown" => {
@@ -143,12 +142,12 @@ impl Tab {
         }
     }
 
-    /// What went wrong since the last time, and what was asked for over a network.
+    /// Drains the console messages, exceptions and network requests since the previous call.
     ///
     /// # Errors
-    /// When there is something.
-    pub fn is_clean(&mut self) -> Result<(), String> {
-        // What was said before this is heard before its answer.
+    /// If there were any.
+    pub fn take_problems(&mut self) -> Result<(), String> {
+        // Earlier events arrive before the response to this call.
         self.eval("0")?;
         let requests = std::mem::take(&mut self.requests);
         let foreign = |url: &String| !url.starts_with("file:") && !url.starts_with("data:");
@@ -161,28 +160,28 @@ impl Tab {
         }
     }
 
-    /// Opens a file and waits until its page says that it is ready.
+    /// Opens a report and waits until its script has finished starting.
     ///
     /// # Errors
-    /// When it never does.
+    /// If the report does not become ready in time.
     pub fn load(&mut self, file: &Path) -> Result<(), String> {
         let url = format!("file://{}", file.display());
         self.call("Page.navigate", &json!({"url": url}))?;
-        let until = Instant::now() + ANSWER;
+        let until = Instant::now() + TIMEOUT;
         while self.eval("document.body && document.body.dataset.ready")? != "yes" {
             if Instant::now() > until {
-                let problems = self.is_clean().err().unwrap_or_default();
-                return Err(format!("{url} does not get ready\n{problems}"));
+                let problems = self.take_problems().err().unwrap_or_default();
+                return Err(format!("{url} did not become ready\n{problems}"));
             }
             std::thread::sleep(Duration::from_millis(20));
         }
         self.settle()
     }
 
-    /// What an expression of JavaScript is, in the page.
+    /// Evaluates a JavaScript expression in the page, awaiting it if it is a promise.
     ///
     /// # Errors
-    /// When it throws.
+    /// If the expression throws.
     pub fn eval(&mut self, expression: &str) -> Result<Value, String> {
         let parameters =
             json!({"expression": expression, "returnByValue": true, "awaitPromise": true});
@@ -196,20 +195,20 @@ impl Tab {
         }
     }
 
-    /// Waits until the page has drawn what it was told.
+    /// Waits for two animation frames, so that any pending redraw is done.
     ///
     /// # Errors
-    /// When it does not draw.
+    /// If the browser times out.
     pub fn settle(&mut self) -> Result<(), String> {
         let frames = "new Promise(done => requestAnimationFrame(() => requestAnimationFrame(() => \
                       done(1))))";
         self.eval(frames).map(|_| ())
     }
 
-    /// A key goes down and up: a character, or the name of a key.
+    /// Presses and releases a key, given as a character or a name such as `Home`.
     ///
     /// # Errors
-    /// When the browser refuses.
+    /// If the browser rejects the input.
     pub fn key(&mut self, key: &str) -> Result<(), String> {
         let is_character = key.chars().count() == 1;
         let code = match key {
@@ -234,10 +233,10 @@ impl Tab {
         self.settle()
     }
 
-    /// The middle of an element, brought into view, in the window's pixels.
+    /// Scrolls an element into view and returns its centre, in viewport pixels.
     ///
     /// # Errors
-    /// When there is none.
+    /// If no element matches `selector`.
     pub fn middle(&mut self, selector: &str) -> Result<(f64, f64), String> {
         let found = self.eval(&format!(
             "(() => {{ const it = document.querySelector({selector:?}); if (!it) return null; \
@@ -246,23 +245,23 @@ impl Tab {
         ))?;
         match (found[0].as_f64(), found[1].as_f64()) {
             (Some(x), Some(y)) => Ok((x, y)),
-            _ => Err(format!("there is no {selector}")),
+            _ => Err(format!("no element matches {selector}")),
         }
     }
 
-    /// The mouse moves there.
+    /// Moves the mouse to a position in the viewport.
     ///
     /// # Errors
-    /// When the browser refuses.
+    /// If the browser rejects the input.
     pub fn point(&mut self, (x, y): (f64, f64)) -> Result<(), String> {
         self.mouse("mouseMoved", x, y)?;
         self.settle()
     }
 
-    /// The mouse is pressed in one place and let go in another.
+    /// Drags the mouse between two positions.
     ///
     /// # Errors
-    /// When the browser refuses.
+    /// If the browser rejects the input.
     pub fn drag(&mut self, from: (f64, f64), to: (f64, f64)) -> Result<(), String> {
         self.mouse("mouseMoved", from.0, from.1)?;
         self.mouse("mousePressed", from.0, from.1)?;
@@ -272,10 +271,10 @@ impl Tab {
         self.settle()
     }
 
-    /// A click there.
+    /// Clicks at a position in the viewport.
     ///
     /// # Errors
-    /// When the browser refuses.
+    /// If the browser rejects the input.
     pub fn click_at(&mut self, at: (f64, f64)) -> Result<(), String> {
         self.mouse("mouseMoved", at.0, at.1)?;
         self.mouse("mousePressed", at.0, at.1)?;
@@ -283,19 +282,19 @@ impl Tab {
         self.settle()
     }
 
-    /// A click on an element.
+    /// Clicks the centre of an element.
     ///
     /// # Errors
-    /// When there is none.
+    /// If no element matches `selector`.
     pub fn click(&mut self, selector: &str) -> Result<(), String> {
         let at = self.middle(selector)?;
         self.click_at(at)
     }
 
-    /// The wheel turns over an element.
+    /// Scrolls the mouse wheel by `by` pixels over an element.
     ///
     /// # Errors
-    /// When there is none.
+    /// If no element matches `selector`.
     pub fn wheel(&mut self, selector: &str, by: f64) -> Result<(), String> {
         let (x, y) = self.middle(selector)?;
         let turn = json!({"type": "mouseWheel", "x": x, "y": y, "deltaX": 0, "deltaY": by});
@@ -303,17 +302,17 @@ impl Tab {
         self.settle()
     }
 
-    fn mouse(&mut self, what: &str, x: f64, y: f64) -> Result<(), String> {
-        let button = if what == "mouseMoved" { "none" } else { "left" };
-        let event = json!({"type": what, "x": x, "y": y, "button": button, "clickCount": 1});
+    fn mouse(&mut self, kind: &str, x: f64, y: f64) -> Result<(), String> {
+        let button = if kind == "mouseMoved" { "none" } else { "left" };
+        let event = json!({"type": kind, "x": x, "y": y, "button": button, "clickCount": 1});
         self.call("Input.dispatchMouseEvent", &event).map(|_| ())
     }
 
-    /// The window gets this width and height, and the reader likes it dark or light.
+    /// Sets the viewport's size and the preferred colour scheme, `dark` or `light`.
     ///
     /// # Errors
-    /// When the browser refuses.
-    pub fn look(&mut self, width: u32, height: u32, scheme: &str) -> Result<(), String> {
+    /// If the browser rejects the settings.
+    pub fn emulate(&mut self, width: u32, height: u32, scheme: &str) -> Result<(), String> {
         let size =
             json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
         self.call("Emulation.setDeviceMetricsOverride", &size)?;
@@ -325,19 +324,19 @@ impl Tab {
         self.settle()
     }
 
-    /// A picture of the window.
+    /// Writes a screenshot of the viewport as a PNG file.
     ///
     /// # Errors
-    /// When it cannot be taken or written.
+    /// If the screenshot cannot be taken or written.
     pub fn picture(&mut self, file: &Path) -> Result<(), String> {
         let shot = self.call("Page.captureScreenshot", &json!({"format": "png"}))?;
-        let bytes = decoded(shot["data"].as_str().unwrap_or_default());
+        let bytes = decode_base64(shot["data"].as_str().unwrap_or_default());
         std::fs::write(file, bytes).map_err(|error| format!("{}: {error}", file.display()))
     }
 }
 
-/// Base64 as bytes; what is no digit of it is passed over.
-fn decoded(text: &str) -> Vec<u8> {
+/// Decodes Base64, ignoring all characters outside its alphabet.
+fn decode_base64(text: &str) -> Vec<u8> {
     const DIGITS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let mut out = Vec::with_capacity(text.len() * 3 / 4);
     let (mut bits, mut count) = (0_u32, 0);
@@ -360,8 +359,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn base64_is_read() {
-        assert_eq!(decoded("c3lub2Q="), b"synod");
-        assert_eq!(decoded("AP8Q\n"), [0, 255, 16]);
+    fn base64_is_decoded() {
+        assert_eq!(decode_base64("c3lub2Q="), b"synod");
+        assert_eq!(decode_base64("AP8Q\n"), [0, 255, 16]);
     }
 }

@@ -1,8 +1,8 @@
-//! `browser`: pages opened and clicked through in a real headless browser: a short run, a very long
-//! one, one that passes, and a history full of what a page must not run.
+//! `cargo xtask browser`: tests the HTML report in a headless browser.
 //!
-//! Every action is an event of the mouse or the keyboard. Pictures of all pages are left in a folder,
-//! to be looked at.
+//! It opens the reports of a short failing run, a very long one, a stalled run, a passing run, and
+//! a history that contains markup. Input is sent as real mouse and keyboard events. Screenshots are
+//! written to the output directory.
 
 use std::ffi::OsString;
 use std::fs;
@@ -15,55 +15,55 @@ use synod_reports::page::model::Page;
 mod chromium;
 mod clicks;
 mod devtools;
+mod failure_view;
 
-use clicks::{Opened, evil, passing, run_of};
+use clicks::{Opened, failing_run, markup_is_inert, passing_run};
 use devtools::Tab;
 
-/// Seeds of the short run until one fails.
+/// The seeds that are searched for a failing run.
 const SEEDS: std::ops::Range<u32> = 0..200;
 
-/// Arguments of `browser`.
+/// The arguments of `cargo xtask browser`.
 #[derive(clap::Args)]
 pub struct Arguments {
-    /// Where pages and pictures are left
+    /// Directory for the reports and screenshots
     #[arg(long, value_name = "DIR", default_value = OUT)]
     out: PathBuf,
 }
 
-/// Where the data of a page begins.
+/// The text that precedes a report's JSON data.
 const DATA: &str = "application/json\">";
 
-/// Where pages and pictures are left if nobody says otherwise.
+/// The default output directory.
 const OUT: &str = "target/browser";
 
-/// Makes the pages, opens each, and clicks through it.
+/// Generates the reports and tests each of them.
 ///
 /// # Errors
-/// What did not go as it should, or that there is no browser.
+/// If a check fails or no browser is installed.
 pub fn run(arguments: &Arguments) -> Result<(), String> {
     click_through(&chromium::program()?, &arguments.out)
 }
 
-/// The same. All else can be checked with nothing but Rust, so where there is no browser, and none can
-/// be installed, this says so, and is no failure.
+/// Runs the same checks with the default output directory, as a step of `cargo xtask ci`.
 ///
 /// # Errors
-/// What did not go as it should.
+/// If a check fails or no browser is installed.
 pub fn in_ci() -> Result<(), String> {
-    match chromium::program() {
-        Ok(program) => click_through(&program, Path::new(OUT)),
-        Err(why) => {
-            println!("== browser: LEFT OUT, no page was opened: {why}");
-            Ok(())
-        }
-    }
+    click_through(&chromium::program()?, Path::new(OUT))
 }
 
 fn click_through(program: &Path, folder: &Path) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
     fs::create_dir_all(folder).map_err(failed)?;
     let out = folder.canonicalize().map_err(failed)?;
-    let short = timed("a run of 3 replicas and 2 seconds", || short(&out))?;
+    let short = timed("a run of 3 replicas and 2 seconds", || {
+        let page = out.join("short.html");
+        trace_first_failure("commit-over-hole", "linearizability", &page)?;
+        add_failure_curve(&page).map(|()| page)
+    })?;
+    let stalled = out.join("stalled.html");
+    trace_first_failure("no-accept-retransmit", "progress", &stalled)?;
     let long = timed("a run of 7 replicas and 10 minutes", || {
         let page = out.join("long.html");
         let options = ["xtask/src/browser/long.toml", "--seed", "0"];
@@ -71,7 +71,7 @@ fn click_through(program: &Path, folder: &Path) -> Result<(), String> {
     })?;
     let healthy = out.join("passing.html");
     trace(&["smoke/healthy-3", "--seed", "0"], &healthy, 0)?;
-    let strange = strange(&out)?;
+    let markup = markup_report(&out)?;
 
     let profile = out.join("profile");
     let mut tab = Tab::open(program, &profile)?;
@@ -79,33 +79,35 @@ fn click_through(program: &Path, folder: &Path) -> Result<(), String> {
         let name = page.file_stem().unwrap_or_default().to_string_lossy();
         let bytes = fs::metadata(page).map_or(0, |it| it.len());
         if bytes >= u64::try_from(BYTES_MAX).unwrap_or(u64::MAX) {
-            return Err(format!("{name}: {bytes} bytes are more than {BYTES_MAX}"));
+            return Err(format!(
+                "{name}: {bytes} bytes exceed the limit of {BYTES_MAX}"
+            ));
         }
         let what = format!("{name}, {bytes} bytes");
         timed(&what, || {
             let mut opened = Opened::new(&mut tab, page, &out)?;
             let clicked = clicks(&mut opened);
-            let clean = opened.tab.is_clean();
+            let clean = opened.tab.take_problems();
             clicked?;
-            clean.map_err(|problems| format!("the page complains: {problems}"))?;
+            clean.map_err(|problems| format!("the browser reported problems: {problems}"))?;
             println!("   {} checks", opened.checks);
             Ok(())
         })
         .map_err(|error| format!("{name}: {error}"))
     };
-    open(&short, &|page| run_of(page, 3, true))?;
-    open(&long, &|page| run_of(page, 7, false))?;
-    open(&healthy, &passing)?;
-    open(&strange, &evil)?;
+    open(&short, &|page| failing_run(page, 3, true))?;
+    open(&long, &|page| failing_run(page, 7, false))?;
+    open(&stalled, &failure_view::stall)?;
+    open(&healthy, &passing_run)?;
+    open(&markup, &markup_is_inert)?;
     drop(tab);
     let _ = fs::remove_dir_all(profile);
-    println!("pictures are in {}", folder.display());
+    println!("screenshots are in {}", folder.display());
     Ok(())
 }
 
-/// The page of a short run in which clients see what cannot be.
-fn short(out: &Path) -> Result<PathBuf, String> {
-    let page = out.join("short.html");
+/// Writes the report of the first seed of `short.toml` on which `check` detects `bug`.
+fn trace_first_failure(bug: &str, check: &str, page: &Path) -> Result<(), String> {
     for seed in SEEDS {
         let seed = seed.to_string();
         let options = [
@@ -113,32 +115,34 @@ fn short(out: &Path) -> Result<PathBuf, String> {
             "--seed",
             &seed,
             "--bug",
-            "commit-over-hole",
+            bug,
             "--only",
-            "linearizability",
+            check,
         ];
-        if traced(&options, &page) == 1 {
-            return with_a_curve(&page).map(|()| page);
+        if trace_status(&options, page) == 1 {
+            return Ok(());
         }
     }
-    Err(format!("none of the seeds {SEEDS:?} of short.toml fails"))
+    Err(format!("no seed in {SEEDS:?} of short.toml detects {bug}"))
 }
 
-/// Gives a page a bake-in curve: one that ends at the violation.
-fn with_a_curve(file: &Path) -> Result<(), String> {
+/// Adds a made-up failure probability curve, ending at the violation, to a report.
+fn add_failure_curve(file: &Path) -> Result<(), String> {
     let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
-    let (_, data) = text.split_once(DATA).ok_or("the page has no data")?;
-    let (data, _) = data.split_once("</script>").ok_or("its data has no end")?;
+    let (_, data) = text.split_once(DATA).ok_or("the report has no data")?;
+    let (data, _) = data
+        .split_once("</script>")
+        .ok_or("the report's data is truncated")?;
     let mut page: Page = serde_json::from_str(data).map_err(|error| error.to_string())?;
     let at = page.violation.unwrap_or_default().number;
     page.bake_in = vec![(0, 0.02), (at / 2, 0.05), (at * 3 / 4, 0.7), (at, 1.0)];
     fs::write(file, html(&page)).map_err(|error| error.to_string())
 }
 
-/// A history in which everything that has a name is named as a page must not believe it.
-fn strange(out: &Path) -> Result<PathBuf, String> {
-    let (history, page) = (out.join("strange.jsonl"), out.join("strange.html"));
-    fs::write(&history, clicks::strange_history()).map_err(|error| error.to_string())?;
+/// Writes the report of a history whose keys and values contain markup and control characters.
+fn markup_report(out: &Path) -> Result<PathBuf, String> {
+    let (history, page) = (out.join("markup.jsonl"), out.join("markup.html"));
+    fs::write(&history, clicks::markup_history()).map_err(|error| error.to_string())?;
     let arguments = ["check-history", "--model", "kv"].map(OsString::from);
     let files = [
         history.into_os_string(),
@@ -148,21 +152,24 @@ fn strange(out: &Path) -> Result<PathBuf, String> {
     let program = [OsString::from("synod")];
     match synod_cli::main(program.into_iter().chain(arguments).chain(files)) {
         1 => Ok(page),
-        status => Err(format!("check-history of a bad history ends with {status}")),
+        status => Err(format!("check-history exited with {status}, expected 1")),
     }
 }
 
-/// Traces a run, which has to end so.
+/// Writes the report of a run, and checks that `synod trace` exits with `status`.
 fn trace(options: &[&str], page: &Path, status: u8) -> Result<(), String> {
-    let ended = traced(options, page);
+    let ended = trace_status(options, page);
     if ended == status {
         Ok(())
     } else {
-        Err(format!("synod trace {}: {ended}", options.join(" ")))
+        Err(format!(
+            "`synod trace {}` exited with {ended}, expected {status}",
+            options.join(" ")
+        ))
     }
 }
 
-fn traced(options: &[&str], page: &Path) -> u8 {
+fn trace_status(options: &[&str], page: &Path) -> u8 {
     let arguments = [
         "synod",
         "trace",
