@@ -130,7 +130,7 @@ function drawIllegalStep(pen, width, last) {
   stroke(pen, x - 5, bottom - 5, x + 5, bottom + 5);
   stroke(pen, x - 5, bottom + 5, x + 5, bottom - 5);
   labelBoxes = [];
-  const text = short(plain(`illegal when ${diagnosis.state.split("\n")[0]}`), 60);
+  const text = short(plain(`illegal given ${diagnosis.state.split("\n")[0]}`), 60);
   const middle = y + BAR / 2;
   placeLabel(pen, width, text, (wide) => [[from - wide - 8, middle], [to + 8, middle]]);
 }

@@ -44,8 +44,8 @@ function drawDiagram() {
   pen.rect(LEFT, 0, width - LEFT - RIGHT + 8, height);
   pen.clip();
   drawAxis(pen, width, height);
-  drawFaults(pen, width, height, x);
   labelBoxes = [];
+  drawFaults(pen, width, height, x);
   drawLanes(pen, width, x);
   crowd = crowdOf(width);
   const focus = hovered ? { chain: chainOf(hovered), cones: conesOf(hovered) } : null;
@@ -102,6 +102,7 @@ function drawFaults(pen, width, height, x) {
     pen.globalAlpha = 1;
     pen.fillRect(from, 13, 2, height);
     if (place < 2) pen.fillText(label, from + 4, 18 + place * 12);
+    if (place < 2) labelBoxes.push([from, ends[place], 18 + place * 12]);
   }
   pen.globalAlpha = 1;
 }
@@ -252,10 +253,10 @@ function placeLabel(pen, width, text, places) {
   if (!place) return false;
   labelBoxes.push([place[0], place[0] + wide, place[1]]);
   pen.save();
-  Object.assign(pen, { strokeStyle: colours.paper, lineWidth: 3, lineJoin: "round" });
-  pen.strokeText(text, ...place);
-  pen.fillText(text, ...place);
+  Object.assign(pen, { fillStyle: colours.paper, globalAlpha: 0.85 });
+  pen.fillRect(place[0] - 1, place[1] - 6, wide + 2, 11);
   pen.restore();
+  pen.fillText(text, ...place);
   return true;
 }
 
@@ -272,7 +273,7 @@ function drawArrowLabels(pen, width, x) {
   const labels = [];
   for (const arrow of arrows.sort((a, b) => rank(a) - rank(b))) {
     const { message, x1, y1, x2, y2 } = arrow;
-    if (!isClose && (rank(arrow) > 0 || x2 - x1 < 8 || view.to - view.from > 1000 * MILLIS)) continue;
+    if (!isClose && (rank(arrow) > 0 || view.to - view.from > 1000 * MILLIS)) continue;
     const isStub = message.delivered.length === 0;
     const lost = isStub && !inFlight.has(message.sent[0]) ? ` to ${laneName(message.to)}, lost` : "";
     const text = plain(`${message.kind}${message.ballot ? " " + message.ballot : ""}${slotsText(message.slots)}${lost}`);
