@@ -35,6 +35,7 @@ pub struct Coverage {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default)]
+#[cfg_attr(test, schemars(rename = "States"))]
 pub struct States {
     /// The number of runs that reported any state.
     pub runs: u64,

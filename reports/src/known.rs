@@ -7,6 +7,7 @@ use crate::record::Verdict;
 /// A known failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Known"))]
 pub struct Known {
     /// The failure's fingerprint, as shown in a summary. If `scenarios` is not empty, this may be a
     /// check's name, which matches all of that check's failures except safety violations.

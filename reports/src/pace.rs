@@ -11,6 +11,7 @@ use crate::record::Service;
 /// are rounded to integers, so the sums are independent of the order of runs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Pace"))]
 pub struct Pace {
     /// The number of runs.
     pub runs: u64,

@@ -186,6 +186,7 @@ impl Costs {
 /// time.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Service"))]
 pub struct Service {
     /// A hash of each client's operations and results in program order, ignoring their times, as 16
     /// hexadecimal digits.

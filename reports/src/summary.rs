@@ -170,6 +170,7 @@ pub struct ScenarioTotals {
 /// The activity of one check.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Checked"))]
 pub struct Checked {
     /// The number of passing runs in which the check was enabled.
     pub judged: u64,
@@ -191,6 +192,7 @@ impl Checked {
 /// The runs of a scenario or strategy that had no failure.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Clean"))]
 pub struct Clean {
     /// The number of runs that reached a verdict.
     pub runs: u64,
