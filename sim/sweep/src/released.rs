@@ -43,6 +43,7 @@ pub mod page {
     }
 }
 pub mod shrink {
+    pub mod decisions {}
     pub mod amounts {
         pub use crate::shrink::amounts::{Amount, Kind};
     }

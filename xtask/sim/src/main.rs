@@ -10,8 +10,6 @@ use clap::Parser;
 use synod_sim as _;
 
 mod bench;
-#[expect(dead_code, reason = "CI runs the command instead of `in_ci`")]
-#[path = "../../src/browser/mod.rs"]
 mod browser;
 mod check_isolation;
 mod diskless_bugs;

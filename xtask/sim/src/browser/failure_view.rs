@@ -1,7 +1,7 @@
 //! Checks that a report explains its failure when it opens: the decisive exchange, the arrow
 //! labels, the legend, the illegal transition, and the point at which progress stopped.
 
-use super::clicks::{DATA, Opened};
+use super::interactions::{DATA, Opened};
 
 /// A JavaScript expression for the decisive exchange.
 const FOCUS: &str = "JSON.parse(document.getElementById('data').dataset.focus)";

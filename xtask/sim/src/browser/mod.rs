@@ -13,12 +13,12 @@ use synod_reports::page::html::{BYTES_MAX, html};
 use synod_reports::page::model::Page;
 
 mod chromium;
-mod clicks;
 mod devtools;
 mod failure_view;
+mod interactions;
 
-use clicks::{Opened, failing_run, markup_is_inert, passing_run};
 use devtools::Tab;
+use interactions::{Opened, failing_run, markup_is_inert, passing_run};
 
 /// The seeds that are searched for a failing run.
 const SEEDS: std::ops::Range<u32> = 0..200;
@@ -45,14 +45,6 @@ pub fn run(arguments: &Arguments) -> Result<(), String> {
     click_through(&chromium::program()?, &arguments.out)
 }
 
-/// Runs the same checks with the default output directory, as a step of `cargo xtask ci`.
-///
-/// # Errors
-/// If a check fails or no browser is installed.
-pub fn in_ci() -> Result<(), String> {
-    click_through(&chromium::program()?, Path::new(OUT))
-}
-
 fn click_through(program: &Path, folder: &Path) -> Result<(), String> {
     let failed = |error: std::io::Error| format!("{}: {error}", folder.display());
     fs::create_dir_all(folder).map_err(failed)?;
@@ -66,7 +58,7 @@ fn click_through(program: &Path, folder: &Path) -> Result<(), String> {
     trace_first_failure("no-accept-retransmit", "progress", &stalled)?;
     let long = timed("a run of 7 replicas and 10 minutes", || {
         let page = out.join("long.html");
-        let options = ["xtask/src/browser/long.toml", "--seed", "0"];
+        let options = ["xtask/sim/src/browser/long.toml", "--seed", "0"];
         trace(&options, &page, 1).map(|()| page)
     })?;
     let healthy = out.join("passing.html");
@@ -111,7 +103,7 @@ fn trace_first_failure(bug: &str, check: &str, page: &Path) -> Result<(), String
     for seed in SEEDS {
         let seed = seed.to_string();
         let options = [
-            "xtask/src/browser/short.toml",
+            "xtask/sim/src/browser/short.toml",
             "--seed",
             &seed,
             "--bug",
@@ -142,7 +134,7 @@ fn add_failure_curve(file: &Path) -> Result<(), String> {
 /// Writes the report of a history whose keys and values contain markup and control characters.
 fn markup_report(out: &Path) -> Result<PathBuf, String> {
     let (history, page) = (out.join("markup.jsonl"), out.join("markup.html"));
-    fs::write(&history, clicks::markup_history()).map_err(|error| error.to_string())?;
+    fs::write(&history, interactions::markup_history()).map_err(|error| error.to_string())?;
     let arguments = ["check-history", "--model", "kv"].map(OsString::from);
     let files = [
         history.into_os_string(),
